@@ -1,4 +1,4 @@
-"""The built-in suite: three synthetic clips, and sounds of fire, rain and bubbles."""
+"""Write the files of ``soundini benchmark builtin``: three synthetic clips, sounds of fire, rain and bubbles, and their suite."""
 
 import filecmp
 import shutil
@@ -17,19 +17,19 @@ from soundini.media.writer import VideoWriter
 
 HEIGHT = 144
 WIDTH = 192
-RATE = 24
+FPS = 24
 FRAMES = 24
 _SOUND_SECONDS = 4.0
 _SUITE_FILE = "suite.yaml"
 
 
 def make_builtin(folder: Path) -> Path:
-    """Write the suite with its clips and sounds, reproducibly."""
+    """Write the suite with its clips and sounds, and return its file. A file that has the right content is left as it is."""
     folder.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=folder) as name:
         draft = Path(name)
         for clip, frames in {"valley": _valley, "wall": _wall, "pond": _pond}.items():
-            _write(draft / f"{clip}.mp4", frames)
+            _write_video(draft / f"{clip}.mp4", frames)
         for sound, make in {"fire": crackle, "rain": shower, "bubbles": bubbles}.items():
             write_wav(draft / f"{sound}.wav", make(_SOUND_SECONDS))
         shutil.copyfile(Path(__file__).with_suffix(".yaml"), draft / _SUITE_FILE)
@@ -40,15 +40,14 @@ def make_builtin(folder: Path) -> Path:
     return folder / _SUITE_FILE
 
 
-def _write(path: Path, frames: Callable[[], Iterator[np.ndarray]]) -> None:
-    tick = Fraction(1, RATE)
-    picture = PictureFormat(WIDTH, HEIGHT, Fraction(RATE), tick)
-    with VideoWriter(path, picture, crf=10) as writer:
+def _write_video(path: Path, frames: Callable[[], Iterator[np.ndarray]]) -> None:
+    tick = Fraction(1, FPS)
+    with VideoWriter(path, PictureFormat(WIDTH, HEIGHT, Fraction(FPS), tick), crf=10) as writer:
         for number, frame in enumerate(frames()):
             writer.write(np.rint(frame.clip(0, 1) * 255).astype(np.uint8), number * tick, tick)
 
 
-def _clouds(seed: int, height: int, width: int, slope: float) -> np.ndarray:
+def _fractal_noise(seed: int, height: int, width: int, slope: float) -> np.ndarray:
     """Generate noise from 0 to 1, with a spectrum of f ** -slope."""
     noise = np.fft.rfft2(np.random.default_rng(seed).standard_normal((height, width)))
     rows = np.fft.fftfreq(height)[:, None]
@@ -68,46 +67,40 @@ def _valley() -> Iterator[np.ndarray]:
     width = WIDTH + FRAMES
     rows = np.linspace(0, 1, HEIGHT)[:, None]
     sky = np.broadcast_to(rows, (HEIGHT, width))
-    picture = _tinted(sky, (0.45, 0.6, 0.8), (0.9, 0.85, 0.75))
+    image = _tinted(sky, (0.45, 0.6, 0.8), (0.9, 0.85, 0.75))
     for layer in range(3):
-        ridge = 0.35 + 0.2 * layer - 0.18 * _clouds(layer + 1, 1, width, 1.2)[0]
-        ground = _clouds(layer + 9, HEIGHT, width, 1.1)
+        ridge = 0.35 + 0.2 * layer - 0.18 * _fractal_noise(layer + 1, 1, width, 1.2)[0]
+        ground = _fractal_noise(layer + 9, HEIGHT, width, 1.1)
         shade = 0.75 - 0.2 * layer
         hill = _tinted(ground, (0.1 * shade, 0.2 * shade, 0.12), (0.5 * shade, 0.6 * shade, 0.4))
-        picture = np.where((rows > ridge)[..., None], hill, picture)
+        image = np.where((rows > ridge)[..., None], hill, image)
     for number in range(FRAMES):
-        yield picture[:, number : number + WIDTH]
+        yield image[:, number : number + WIDTH]
 
 
 def _wall() -> Iterator[np.ndarray]:
     """Generate a wall, with a camera that zooms by 0.2 % per frame."""
     rows, columns = np.mgrid[:HEIGHT, :WIDTH]
-    course = rows // 18
-    joint = (rows % 18 < 2) | ((columns + 16 * (course % 2)) % 32 < 2)
-    stone = _clouds(20, HEIGHT, WIDTH, 0.9)
+    brick_row = rows // 18
+    joint = (rows % 18 < 2) | ((columns + 16 * (brick_row % 2)) % 32 < 2)
+    stone = _fractal_noise(20, HEIGHT, WIDTH, 0.9)
     tone = np.random.default_rng(21).uniform(0.7, 1.1, (HEIGHT // 18 + 1, WIDTH // 32 + 2))
-    shade = tone[course, (columns + 16 * (course % 2)) // 32]
-    picture = _tinted(stone, (0.35, 0.25, 0.2), (0.75, 0.6, 0.5)) * shade[..., None]
-    picture = np.where(joint[..., None], 0.3 + 0.1 * stone[..., None], picture).astype(np.float32)
+    shade = tone[brick_row, (columns + 16 * (brick_row % 2)) // 32]
+    image = _tinted(stone, (0.35, 0.25, 0.2), (0.75, 0.6, 0.5)) * shade[..., None]
+    image = np.where(joint[..., None], 0.3 + 0.1 * stone[..., None], image).astype(np.float32)
     for number in range(FRAMES):
         zoom = cv2.getRotationMatrix2D((WIDTH / 2, HEIGHT / 2), 0, 1 + 0.002 * number)
-        yield cv2.warpAffine(picture, zoom, (WIDTH, HEIGHT), borderMode=cv2.BORDER_REFLECT)
+        yield cv2.warpAffine(image, zoom, (WIDTH, HEIGHT), borderMode=cv2.BORDER_REFLECT)
 
 
 def _pond() -> Iterator[np.ndarray]:
     """Generate a pond between banks, with ripples on the water."""
     rows, columns = np.mgrid[:HEIGHT, :WIDTH].astype(np.float32)
-    water = _tinted(_clouds(30, HEIGHT, WIDTH, 1.3), (0.08, 0.2, 0.25), (0.35, 0.5, 0.5))
-    bank = _tinted(_clouds(31, HEIGHT, WIDTH, 1.0), (0.15, 0.2, 0.08), (0.45, 0.5, 0.25))
+    water = _tinted(_fractal_noise(30, HEIGHT, WIDTH, 1.3), (0.08, 0.2, 0.25), (0.35, 0.5, 0.5))
+    bank = _tinted(_fractal_noise(31, HEIGHT, WIDTH, 1.0), (0.15, 0.2, 0.08), (0.45, 0.5, 0.25))
     distance = ((columns - WIDTH / 2) / 85) ** 2 + ((rows - HEIGHT * 0.55) / 55) ** 2
     for number in range(FRAMES):
         phase = 2 * np.pi * number / FRAMES
         lift = 1.5 * np.sin(rows / 5 + phase) * np.clip(1 - distance, 0, 1)
-        rippled = cv2.remap(
-            water.astype(np.float32),
-            columns,
-            rows + lift,
-            cv2.INTER_LINEAR,
-            borderMode=cv2.BORDER_REFLECT,
-        )
+        rippled = cv2.remap(water.astype(np.float32), columns, rows + lift, cv2.INTER_LINEAR)
         yield np.where((distance < 1)[..., None], rippled, bank)

@@ -1,4 +1,7 @@
-"""The clips, masks and sounds on which the paper's claims are checked."""
+"""The clips, masks and sounds on which the paper's claims are checked.
+
+A *case* is a clip with a *kind* of sound that suits it, such as fire or the sea. A :data:`Scenario` says what its sound does.
+"""
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
@@ -23,30 +26,43 @@ from soundini.scene.masks.clip import NothingFoundError
 from soundini.scene.masks.parts import masks_of_parts
 from soundini_lab.data import SOUND_CLASS, SUFFIXES
 
-Course = Literal["steady", "swelling", "pushing", "changing", "pair", "whole", "other"]
+Scenario = Literal["steady", "swelling", "pushing", "changing", "pair", "whole", "other"]
+"""
+- ``steady``: the case's own sound.
+- ``swelling``: the same, but its first half is softer.
+- ``pushing``: one half is louder, over a frozen frame, so that all motion comes from the sound.
+- ``changing``: fire and the sea, one after the other.
+- ``pair``: the case's own two recordings, one after the other.
+- ``whole``: bubbles, with the whole frame as the region.
+- ``other``: a sound of :data:`IN_SKY` or :data:`ON_GROUND`.
+"""
 CHANGES = ("changing", "pair")
-"""The courses with two sounds: fire and waves for every clip, or a pair of recordings of its own."""
+"""The scenarios with two sounds."""
 FRAMES = 6
 GAP = 9
 """Distance between the frames under a changing sound, since the encoder hears about a second. All others are consecutive."""
 SPAN = GAP * (FRAMES - 1) + 1
+"""Frames that are read of a clip."""
 SECONDS = 3
 RATE = 44_100
 WIDTH = 480
-SWELL = 24
-"""Decibels by which a swelling sound grows."""
-STILL_FRAMES, STILL_FPS, PUSH = 16, 12, 12
-"""Under a pushing sound, a clip stands still for so many frames at this rate, and one half is louder by so many decibels."""
+SWELL_DB = 24
+PUSH_DB = 12
+STILL_FRAMES = 16
+STILL_FPS = 12
+"""Frames and frame rate of the frozen clip of ``pushing``."""
 KINDS = ("fire", "sea", "thunderstorm", "underwater")
-IN_SKY, ON_GROUND = ("crickets", "rooster"), ("birdsong", "sheep")
-"""Sounds other than fire, water and storms, by their place. They have no synthetic stand-ins."""
-_OF_SKY = ("thunderstorm", *IN_SKY)
-_OF_GROUND = ("fire", "sea", *ON_GROUND)
-LEAST_PART = 0.1
+"""Sounds that are synthesised if there is no recording of them."""
+IN_SKY = ("crickets", "rooster")
+ON_GROUND = ("birdsong", "sheep")
+"""Sounds that need recordings, by the region in which they are shown."""
+_SKY_KINDS = ("thunderstorm", *IN_SKY)
+_GROUND_KINDS = ("fire", "sea", *ON_GROUND)
+MIN_PART_SHARE = 0.1
 """Share of the frame that the sky or the ground has to fill. With less ground, the lowest third of the frame takes its place."""
 FIRE_SIZE = (0.55, 0.3)
 """Height and width of a fire's place, as shares of the frame's."""
-_PEAK = RATE // 2
+_PEAK_SAMPLES = RATE // 2
 """Samples over which the loudest moment of a recording is measured."""
 
 
@@ -64,14 +80,12 @@ class DemoClip:
 
     def read(self) -> np.ndarray:
         with Video(demo_clip(self.file)) as reader:
-            return np.stack(
-                [_narrowed(x.rgb) for x in reader.frames(self.first, self.first + SPAN)]
-            )
+            return np.stack([_shrunk(x.rgb) for x in reader.frames(self.first, self.first + SPAN)])
 
 
 @dataclass(frozen=True)
 class FolderClip:
-    """Files of frames, known by their content."""
+    """A clip of image files. Their hashes are part of its ``repr``, so that changed files are edited again."""
 
     name: str
     frames: tuple[Path, ...] = field(repr=False)
@@ -79,8 +93,8 @@ class FolderClip:
     fps: ClassVar = 24
 
     def read(self) -> np.ndarray:
-        frames = [_narrowed(_read_picture(path)) for path in self.frames]
-        if len({one.shape for one in frames}) > 1:
+        frames = [_shrunk(_read_image(path)) for path in self.frames]
+        if len({frame.shape for frame in frames}) > 1:
             raise MediaError(
                 "{folder}: a frame has another size than the rest; correct it, or remove the clip",
                 folder=self.frames[0].parent,
@@ -93,7 +107,8 @@ class Case:
     """A clip with the kind of sound that suits it.
 
     Args:
-        recordings: a file for each kind that has one, known by its content. The others are synthetic.
+        recordings: a file for each kind that has one. The others are synthetic.
+        hashes: of all recordings, so that the ``repr`` changes with them.
         other: a second sound, of :data:`IN_SKY` or :data:`ON_GROUND`, if there is a recording of it.
         pair: the kinds and files of two sounds that follow each other, if the clip has such a pair.
     """
@@ -106,13 +121,13 @@ class Case:
     other: str = ""
     pair: tuple[tuple[str, Path], ...] = field(default=(), repr=False)
 
-    def kinds(self, course: Course) -> tuple[str, str]:
+    def kinds(self, scenario: Scenario) -> tuple[str, str]:
         """Return what is heard at the first frame and at the last. Both sounds of a change suit one place."""
-        if course == "pair":
+        if scenario == "pair":
             return self.pair[0][0], self.pair[1][0]
-        if course == "changing":
+        if scenario == "changing":
             return ("sea", "fire") if self.seed % 2 else ("fire", "sea")
-        kind = {"whole": "underwater", "other": self.other}.get(course, self.kind)
+        kind = {"whole": "underwater", "other": self.other}.get(scenario, self.kind)
         return kind, kind
 
     @property
@@ -120,75 +135,77 @@ class Case:
         """Whether the first half of a pushing sound is the louder one. Cases take turns, so that the order decides nothing."""
         return self.seed // 2 % 2 == 1
 
-    def sound(self, course: Course, fps: float) -> np.ndarray:
+    def sound(self, scenario: Scenario, fps: float) -> np.ndarray:
         """Return mono samples at :data:`RATE`. The frames fall on the loudest moments of the recordings."""
-        if course == "pushing":
+        if scenario == "pushing":
             seconds = STILL_FRAMES / fps / 2
             loud = self.excerpt(self.kind, seconds, peak_at=seconds / 2)
-            soft = loud * 10 ** (-PUSH / 20)
+            soft = loud * 10 ** (-PUSH_DB / 20)
             return np.concatenate([loud, soft] if self.begins_loud else [soft, loud])
         half = FRAMES / fps / 2
-        if course in CHANGES:
-            case = replace(self, recordings=self.pair) if course == "pair" else self
+        if scenario in CHANGES:
+            case = replace(self, recordings=self.pair) if scenario == "pair" else self
             return np.concatenate(
-                [case.excerpt(x, half, peak_at=half / 2) for x in self.kinds(course)]
+                [case.excerpt(x, half, peak_at=half / 2) for x in self.kinds(scenario)]
             )
-        samples = self.excerpt(self.kinds(course)[0], SECONDS, peak_at=half)
-        if course == "swelling":
-            samples[: round(half * RATE)] *= 10 ** (-SWELL / 20)
+        samples = self.excerpt(self.kinds(scenario)[0], SECONDS, peak_at=half)
+        if scenario == "swelling":
+            samples[: round(half * RATE)] *= 10 ** (-SWELL_DB / 20)
         return samples
 
     def excerpt(self, kind: str, seconds: float, *, peak_at: float) -> np.ndarray:
-        """Cut a kind's sound around its loudest moment, looped if need be, and give all kinds the same power."""
+        """Cut a kind's sound so that it is loudest at the second ``peak_at``, looped if need be. All kinds get equal power."""
         path = dict(self.recordings).get(kind)
         sound = SYNTHETIC[kind](SECONDS, seed=self.seed) if path is None else load_sound(path)
         samples = resample(sound, RATE).samples.mean(0)
-        samples = np.resize(samples, max(len(samples), _PEAK))
+        samples = np.resize(samples, max(len(samples), _PEAK_SAMPLES))
         energy = np.cumsum(np.square(np.pad(samples, (1, 0)), dtype=float))
-        peak = int((energy[_PEAK:] - energy[:-_PEAK]).argmax()) + _PEAK // 2
+        peak = int((energy[_PEAK_SAMPLES:] - energy[:-_PEAK_SAMPLES]).argmax()) + _PEAK_SAMPLES // 2
         places = np.arange(round(seconds * RATE)) + peak - round(peak_at * RATE)
         samples = samples.take(places, mode="wrap")
         return samples / (10 * samples.std() or 1)
 
 
 @lru_cache(4)
-def read_film(case: Case, course: Course) -> tuple[np.ndarray, np.ndarray, float]:
+def read_film(case: Case, scenario: Scenario) -> tuple[np.ndarray, np.ndarray, float]:
     """Return the frames of a case, the masks that suit its sound, and their frame rate."""
-    if course == "pushing":
+    if scenario == "pushing":
         frames, masks, _ = read_film(case, "steady")
         return frames[[0] * STILL_FRAMES], masks[[0] * STILL_FRAMES], STILL_FPS
     frames = case.clip.read()
-    gap = (len(frames) - 1) // (FRAMES - 1) if course in CHANGES else 1
-    frames, (kind, _) = frames[::gap][:FRAMES], case.kinds(course)
-    if course == "whole":
+    gap = (len(frames) - 1) // (FRAMES - 1) if scenario in CHANGES else 1
+    frames, (kind, _) = frames[::gap][:FRAMES], case.kinds(scenario)
+    if scenario == "whole":
         masks = np.ones(frames.shape[:3], np.float32)
-    elif course in CHANGES:
-        find = partial(_part, "sky") if kind in _OF_SKY else _ground
+    elif scenario in CHANGES:
+        find = partial(_part_masks, "sky") if kind in _SKY_KINDS else _ground_masks
         masks = np.concatenate([find(frame[None]) for frame in frames])
-    elif kind in _OF_SKY:
-        masks = _part("sky", frames)
+    elif kind in _SKY_KINDS:
+        masks = _part_masks("sky", frames)
     elif kind == "fire":
-        masks = _place_on(_ground(frames).min(0)) * (1 - _part("person,animal", frames))
+        masks = _fire_box(_ground_masks(frames).min(0)) * (1 - _part_masks("person,animal", frames))
     else:
-        masks = _ground(frames)
+        masks = _ground_masks(frames)
     return frames, masks, case.clip.fps / gap
 
 
-def _part(names: str, frames: np.ndarray) -> np.ndarray:
+def _part_masks(names: str, frames: np.ndarray) -> np.ndarray:
+    """Return the masks of some parts of the scene, such as the sky. They are empty if the frames show none."""
     try:
         return np.stack(list(masks_of_parts(names, frames, tight=True)))
     except NothingFoundError:
         return np.zeros(frames.shape[:3], np.float32)
 
 
-def _ground(frames: np.ndarray) -> np.ndarray:
-    masks = _part("ground,water", frames)
-    if masks.mean() < LEAST_PART:
+def _ground_masks(frames: np.ndarray) -> np.ndarray:
+    """Return the masks of ground and water, or of the lowest third of the frames if there is little of them."""
+    masks = _part_masks("ground,water", frames)
+    if masks.mean() < MIN_PART_SHARE:
         masks[:, -masks.shape[1] // 3 :] = 1
     return masks
 
 
-def _place_on(ground: np.ndarray) -> np.ndarray:
+def _fire_box(ground: np.ndarray) -> np.ndarray:
     """Return a box that stands on the most open ground."""
     height, width = np.multiply(FIRE_SIZE, ground.shape).round().astype(int).tolist()
     free = cv2.distanceTransform(np.pad(ground > 0.5, 1).view(np.uint8), cv2.DIST_L2, 5)[1:-1, 1:-1]
@@ -210,20 +227,19 @@ def _cases(
     cases, used, on_ground = [], Counter(), cycle(("fire", "sea"))
     others_in_sky, others_on_ground = cycle(IN_SKY), cycle(ON_GROUND)
     for seed, clip in enumerate(clips):
-        has_sky = _part("sky", clip.read()[:1]).mean() >= LEAST_PART
-        own = (
-            "thunderstorm" if has_sky and 3 * used["thunderstorm"] < len(clips) else next(on_ground)
-        )
-        other = next(others_in_sky if own == "thunderstorm" else others_on_ground)
+        has_sky = _part_masks("sky", clip.read()[:1]).mean() >= MIN_PART_SHARE
+        is_storm = has_sky and 3 * used["thunderstorm"] < len(clips)
+        main = "thunderstorm" if is_storm else next(on_ground)
+        other = next(others_in_sky if is_storm else others_on_ground)
         files = {
-            kind: paths[(used[kind] if kind in (own, other) else seed) % len(paths)]
+            kind: paths[(used[kind] if kind in (main, other) else seed) % len(paths)]
             for kind, paths in recordings.items()
             if paths and kind in (*KINDS, other)
         }
-        used.update((own, other))
+        used.update((main, other))
         hashes = tuple(map(file_hash, files.values()))
         cases.append(
-            Case(clip, own, seed, tuple(files.items()), hashes, other if other in files else "")
+            Case(clip, main, seed, tuple(files.items()), hashes, other if other in files else "")
         )
     return cases
 
@@ -236,9 +252,9 @@ def demo_cases() -> list[Case]:
 def davis_cases(folder: Path) -> list[Case]:
     """Make a case of each clip, with the recordings in ``sounds/LABEL/``. A damaged file is refused before hours of work."""
     clips = [
-        FolderClip(pictures.name, frames, tuple(map(file_hash, frames)))
-        for pictures in sorted(folder.glob("JPEGImages/480p/*/"))
-        if len(frames := tuple(_files(pictures, (".jpg",))[:SPAN])) >= FRAMES
+        FolderClip(frame_folder.name, frames, tuple(map(file_hash, frames)))
+        for frame_folder in sorted(folder.glob("JPEGImages/480p/*/"))
+        if len(frames := tuple(_files(frame_folder, (".jpg",))[:SPAN])) >= FRAMES
     ]
     if len(clips) < 2:
         raise MediaError(
@@ -262,13 +278,13 @@ def _with_pair(case: Case, folder: Path) -> Case:
     if not (paths := _files(folder, SUFFIXES["sounds"])):
         return case
     kinds = [path.stem.partition("-")[2] for path in paths]
-    places = _OF_GROUND, _OF_SKY
+    places = _GROUND_KINDS, _SKY_KINDS
     if len(paths) != 2 or not any(len({*kinds} & {*place}) == 2 for place in places):
         raise MediaError(
             "{folder} needs two sounds such as 1-fire.wav and 2-sea.wav; choose two of {ground}, or two of {sky}",
             folder=folder,
-            ground=", ".join(_OF_GROUND),
-            sky=", ".join(_OF_SKY),
+            ground=", ".join(_GROUND_KINDS),
+            sky=", ".join(_SKY_KINDS),
         )
     hashes = (*case.hashes, *kinds, *map(file_hash, paths))
     return replace(case, pair=tuple(zip(kinds, paths, strict=True)), hashes=hashes)
@@ -289,15 +305,15 @@ def _files(folder: Path, suffixes: Sequence[str]) -> list[Path]:
     return [path for path in paths if path.suffix.lower() in suffixes and not is_of_system(path)]
 
 
-def _read_picture(path: Path) -> np.ndarray:
+def _read_image(path: Path) -> np.ndarray:
     try:
-        with Image.open(path) as picture:
-            return np.asarray(picture.convert("RGB"))
+        with Image.open(path) as image:
+            return np.asarray(image.convert("RGB"))
     except OSError:
         raise MediaError(
             "{file}: is no picture; replace it, or remove the clip", file=path
         ) from None
 
 
-def _narrowed(picture: np.ndarray) -> np.ndarray:
-    return shrink(picture, (WIDTH, round(WIDTH * picture.shape[0] / picture.shape[1])))
+def _shrunk(frame: np.ndarray) -> np.ndarray:
+    return shrink(frame, (WIDTH, round(WIDTH * frame.shape[0] / frame.shape[1])))

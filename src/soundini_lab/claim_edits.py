@@ -1,18 +1,23 @@
-"""The edits by which the paper's claims are checked, and what is measured of each."""
+"""Make and measure the edits by which the paper's claims are checked.
+
+A *variant* is one way to edit a case (a clip with its sounds): a method, a scenario of the sound, and perhaps a loss that is
+switched off. L_SG, L_DSG, L_flow and L_back are the paper's four losses. *Aids* are our additions to its loop.
+"""
 
 from collections import deque
 from collections.abc import Mapping
 from copy import copy
 from dataclasses import dataclass, field
-from functools import partial
 from pathlib import Path
 from typing import Any
 
 import cv2
 import numpy as np
 import torch
+from safetensors.numpy import load_file, save
 
 from soundini import __version__
+from soundini.base.files import make_folder_of, write_whole
 from soundini.config.recipe import Recipe
 from soundini.method.step import SamplingStep
 from soundini.sampling.methods.dispatch import method_of
@@ -24,21 +29,21 @@ from soundini.sampling.pipeline.sound import hear_audio, make_timeline
 from soundini.sampling.pipeline.stages import with_steps_for
 from soundini.sampling.pipeline.timeline import Timeline
 from soundini.sampling.pipeline.tunings import TUNINGS
-from soundini_lab.claim_cases import RATE, Case, Course, read_film
+from soundini_lab.claim_cases import RATE, Case, Scenario, read_film
 from soundini_lab.features import region_crops
 from soundini_lab.judge import OTHER_SENTENCES, SENTENCES, Judge
-from soundini_lab.runs import Figures, Task, stored_task
+from soundini_lab.runs import Figures, read_figures, short_hash, write_figures
 from soundini_lab.steadiness import measure_film
 
 Results = Mapping[tuple[Case, str], Figures]
 TEMPORAL_AIDS = ("warped_noise", "share_gradient", "flow_on_xstart", "natural_motion")
 _FRAME_BY_FRAME = {"lambda_flow": 0, "lambda_directional": 0, "shared_start": False}
 """The baselines have neither the losses nor the noise that tie the paper's frames together."""
-_OF_BASELINES = {"blended__candidates": 1, "atlases__steps": 150}
-_EDGE = 2
+_BASELINE_SETTINGS = {"blended__candidates": 1, "atlases__steps": 150}
+_MASK_BLUR = 2
 """Blur of the mask in pixels. Beyond a hard edge no pixel changes, so L_back can only be measured in a soft one."""
-_ENDS = [0, -1]
-_HEARD = {
+_FIRST_AND_LAST = [0, -1]
+_RIGHT_ANSWERS = {
     "fire": {"fire"},
     "sea": {"water", "puddles"},
     "thunderstorm": {"thunderstorm"},
@@ -48,7 +53,7 @@ _HEARD = {
     "crickets": {"Cricket"},
     "rooster": {"Crowing, cock-a-doodle-doo"},
 }
-"""The pictures or classes in the table of sounds that are right for each kind of sound."""
+"""For each kind of sound, the effects or classes in the table of sounds that count as heard correctly."""
 
 
 @dataclass(frozen=True)
@@ -56,22 +61,22 @@ class Variant:
     """A way to edit a case.
 
     Args:
-        off: the weight that is set to 0, if any.
+        off: the weight of a loss that is set to 0, if any.
         method: ``pipeline`` for the published loop, ``source`` for no edit, or a baseline.
-        aided: whether it gets our temporal aids. All get those for a single frame.
-        told: whether it is told the true classes of a change, so that the ear cannot err.
+        aided: whether the loop gets our temporal aids. All variants get the aids that act within one frame.
+        told: whether the edit is given the true classes of a changing sound, so that the classifier cannot err.
     """
 
     off: Mapping[str, Any] = field(default_factory=dict)
-    course: Course = "steady"
+    scenario: Scenario = "steady"
     method: str = "pipeline"
     aided: bool = True
     told: bool = False
 
     def configure(self, config: PipelineConfig) -> PipelineConfig:
         plain = {} if self.aided else dict.fromkeys(TEMPORAL_AIDS, False) | {"views__shared": False}
-        apart = _FRAME_BY_FRAME if self.method in BASELINES.values() else {}
-        return config.replace(**plain, **apart, **self.off)
+        unlinked = _FRAME_BY_FRAME if self.method in BASELINES.values() else {}
+        return config.replace(**plain, **unlinked, **self.off)
 
 
 WITHOUT = {
@@ -93,26 +98,27 @@ VARIANTS = {
     PLAIN: Variant(aided=False),
     f"{PLAIN} without L_flow": Variant(WITHOUT["L_flow"], aided=False),
     **{name: Variant(method=method, aided=False) for name, method in BASELINES.items()},
-    "swelling": Variant(course="swelling"),
-    "pushing": Variant(course="pushing"),
-    "changing": Variant(course="changing"),
+    "swelling": Variant(scenario="swelling"),
+    "pushing": Variant(scenario="pushing"),
+    "changing": Variant(scenario="changing"),
     "changing without L_DSG": Variant(WITHOUT["L_DSG"], "changing"),
-    "changing with the true classes": Variant(course="changing", told=True),
-    "fresh pair": Variant(course="pair"),
+    "changing with the true classes": Variant(scenario="changing", told=True),
+    "fresh pair": Variant(scenario="pair"),
     "fresh pair without L_DSG": Variant(WITHOUT["L_DSG"], "pair"),
-    "fresh pair with the true classes": Variant(course="pair", told=True),
-    "whole source": Variant(course="whole", method="source"),
-    "whole frame": Variant(course="whole"),
+    "fresh pair with the true classes": Variant(scenario="pair", told=True),
+    "whole source": Variant(scenario="whole", method="source"),
+    "whole frame": Variant(scenario="whole"),
     "whole frame without L_SG": Variant(WITHOUT["L_SG"], "whole"),
-    "other source": Variant(course="other", method="source"),
-    "other sound": Variant(course="other"),
+    "other source": Variant(scenario="other", method="source"),
+    "other sound": Variant(scenario="other"),
     "other sound without L_SG": Variant(WITHOUT["L_SG"], "other"),
 }
 
 
 def variants_of(case: Case) -> list[str]:
+    """List the variants for which a case has the sounds."""
     has_sounds = {"other": case.other, "pair": case.pair}
-    return [name for name, variant in VARIANTS.items() if has_sounds.get(variant.course, True)]
+    return [name for name, variant in VARIANTS.items() if has_sounds.get(variant.scenario, True)]
 
 
 @dataclass(frozen=True)
@@ -123,57 +129,69 @@ class Examiner:
     judge: Judge
     folder: Path
 
-    def task(self, case: Case, name: str) -> Task:
-        """Plan the edit of a case by one of :data:`VARIANTS`."""
+    def figures(self, case: Case, name: str) -> Figures:
+        """Edit and measure a case by one of :data:`VARIANTS`, unless its figures are stored for the same models and settings."""
         variant = VARIANTS[name]
-        config = variant.configure(self.pipe.config)
         made_by = {
             "version": __version__,
             "judge": self.judge.name,
-            "pipeline": config.model_dump(mode="json"),
+            "pipeline": variant.configure(self.pipe.config).model_dump(mode="json"),
             "case": repr(case),
             "variant": repr(variant),
-            "baselines": _OF_BASELINES,
+            "baselines": _BASELINE_SETTINGS,
         }
-        return stored_task(self.folder, made_by, partial(self._examine, case, variant))
+        path = self.folder / f"{short_hash(made_by)}.json"
+        if stored := read_figures(path, made_by):
+            return stored
+        figures, arrays = self._examine(case, variant)
+        make_folder_of(frames_file := path.with_suffix(".safetensors"))
+        write_whole(frames_file, save({key: np.ascontiguousarray(x) for key, x in arrays.items()}))
+        return write_figures(path, made_by, figures | {"shown": frames_file.name})
 
-    def _examine(self, case: Case, variant: Variant) -> Figures:
-        source, regions, fps = read_film(case, variant.course)
-        masks = np.stack([cv2.GaussianBlur(x, (0, 0), _EDGE) for x in regions]).clip(0, 1)
+    def _examine(self, case: Case, variant: Variant) -> tuple[Figures, dict[str, np.ndarray]]:
+        """Return the figures of an edit, and the arrays for :func:`stored_frames`."""
+        source, regions, fps = read_film(case, variant.scenario)
+        masks = np.stack([cv2.GaussianBlur(x, (0, 0), _MASK_BLUR) for x in regions]).clip(0, 1)
         pipe = copy(self.pipe)
         pipe.config = variant.configure(pipe.config)
-        sound, times = read_audio(case.sound(variant.course, fps), RATE, fps, len(source))
-        kinds = case.kinds(variant.course)
-        said = _true_classes(kinds, len(source) / fps / 2) if variant.told else ""
-        z = None if said else pipe.encode_audio(sound, len(source), fps=fps)
-        track = hear_audio(pipe.pack, pipe.config, sound, times, said)
+        sound, times = read_audio(case.sound(variant.scenario, fps), RATE, fps, len(source))
+        kinds = case.kinds(variant.scenario)
+        heard_as = _true_classes(kinds, len(source) / fps / 2) if variant.told else ""
+        z = None if heard_as else pipe.encode_audio(sound, len(source), fps=fps)
+        track = hear_audio(pipe.pack, pipe.config, sound, times, heard_as)
         timeline = make_timeline(pipe.pack, pipe.config, track, z)
         if variant.method == "source":
             edited = source
         elif variant.method == "pipeline":
-            edited = pipe(source, sound, masks, fps=fps, heard_as=said, generator=case.seed).frames
+            edited = pipe(
+                source, sound, masks, fps=fps, heard_as=heard_as, generator=case.seed
+            ).frames
         else:
             edited = _run_baseline(pipe, variant.method, case.seed, source, masks, timeline)
         change = np.abs(edited.astype(np.float32) - source).mean(3)
         amounts = np.average(change, (1, 2), regions + 1e-9)
-        return {
+        figures = {
             "misheard": _is_misheard(kinds, timeline),
             "first_change": float(amounts[0]),
             "last_change": float(amounts[-1]),
             "outside": float((change * (1 - masks)).sum() / max((1 - masks).sum(), 1)),
-            **self._meaning(kinds, edited, regions),
+            **self._measure_content(kinds, edited, regions),
             **measure_film(edited, source, regions, fps),
-            **(_speeds(case, edited, source, regions, fps) if variant.course == "pushing" else {}),
-            "shown": {"edited": edited, "region": regions > 0.5},
+            **(
+                _speeds(case, edited, source, regions, fps) if variant.scenario == "pushing" else {}
+            ),
         }
+        return figures, {"edited": edited, "region": regions > 0.5}
 
     @torch.no_grad()
-    def _meaning(
+    def _measure_content(
         self, kinds: tuple[str, str], edited: np.ndarray, regions: np.ndarray
     ) -> dict[str, float]:
         """Measure whether the first and the last frame show their sounds, and the paper's figure for consistency."""
         judge = self.judge.with_other_sounds() if OTHER_SENTENCES.keys() & kinds else self.judge
-        probabilities = judge.probabilities(judge.region(edited[_ENDS], regions[_ENDS])).numpy()
+        probabilities = judge.probabilities(
+            judge.region(edited[_FIRST_AND_LAST], regions[_FIRST_AND_LAST])
+        ).numpy()
         columns = [judge.classes.index(kind) for kind in kinds]
         clip = self.pipe.pack.text_space
         embeds = clip.embed_images(
@@ -184,15 +202,20 @@ class Examiner:
             "probability": float(probabilities[:, columns].diagonal().mean()),
             "swapped": float(probabilities[:, columns[::-1]].diagonal().mean()),
             "named": float(np.mean(probabilities.argmax(1) == columns)),
-            "clip": float((embeds[_ENDS] * sentences).sum(1).mean()),
+            "clip": float((embeds[_FIRST_AND_LAST] * sentences).sum(1).mean()),
             "consistency": float((embeds[1:] * embeds[:-1]).sum(1).mean()),
         }
+
+
+def stored_frames(folder: Path, figures: Figures) -> dict[str, np.ndarray]:
+    """Read the ``edited`` frames and the ``region`` that belong to some figures of an :class:`Examiner`."""
+    return load_file(folder / figures["shown"])
 
 
 def _speeds(
     case: Case, edited: np.ndarray, source: np.ndarray, regions: np.ndarray, fps: float
 ) -> dict[str, float]:
-    """Measure the motion in the soft and in the loud half of a pushing sound."""
+    """Measure the motion in the soft and in the loud half of the scenario ``pushing``."""
     halves = zip(*(np.split(x, 2) for x in (edited, source, regions)), strict=True)
     speeds = [measure_film(film, still, masks, fps)["motion"] for film, still, masks in halves]
     soft, loud = speeds[::-1] if case.begins_loud else speeds
@@ -200,16 +223,18 @@ def _speeds(
 
 
 def _true_classes(kinds: tuple[str, str], border: float) -> str:
-    """Spell a change for ``heard_as``, in whose table a rooster is a chicken unless it crows."""
+    """Write a change of sound at the second ``border`` as a value of ``heard_as``, which calls a rooster "crowing"."""
     first, last = (kind.replace("rooster", "crowing") for kind in kinds)
     return f"0s:{first},{border:.3f}s:{last}"
 
 
 def _is_misheard(kinds: tuple[str, str], timeline: Timeline) -> bool:
     """Return whether the first or the last frame is taken for another sound than its own."""
-    looks = (timeline.sound.look[end] for end in _ENDS)
+    looks = (timeline.sound.look[end] for end in _FIRST_AND_LAST)
     heard = ({look.treatment, getattr(look, "name", "")} for look in looks)
-    return any(_HEARD[kind].isdisjoint(each) for kind, each in zip(kinds, heard, strict=True))
+    return any(
+        _RIGHT_ANSWERS[kind].isdisjoint(each) for kind, each in zip(kinds, heard, strict=True)
+    )
 
 
 def _run_baseline(
@@ -228,7 +253,9 @@ def _run_baseline(
     stages, network = pipe._plan(clip, config, tuning)
     start = clip.make_start(stages[-1].size, timeline, pack, config, seed)
     loop = Loop(pipe, network, stages, start, None, seed)
-    recipe = Recipe().replace(method=method, vqgan__iterations=stages[-1].stop, **_OF_BASELINES)
+    recipe = Recipe().replace(
+        method=method, vqgan__iterations=stages[-1].stop, **_BASELINE_SETTINGS
+    )
     with network.checkpointing():
         (last,) = deque(check_steps(method_of(recipe).edit(loop, recipe, None)), maxlen=1)
     assert isinstance(last, SamplingStep)

@@ -1,4 +1,7 @@
-"""Show the edits of two methods without their names, and count a judge's votes on them."""
+"""The blind comparison of ``soundini benchmark paper``: show the edits of two methods without their names, and count the votes.
+
+A *contest* is a pair of methods. The voter sees an image with the frames of one edit above those of the other.
+"""
 
 import math
 import random
@@ -6,37 +9,39 @@ import re
 from collections import Counter
 from pathlib import Path
 
-import cv2
 import numpy as np
 
+from soundini.base.files import make_folder_of, write_whole
+from soundini.cli.files import write_png
 from soundini.errors import ConfigError
-from soundini_lab.claim_edits import AIDED, BASELINES, PLAIN, Results
-from soundini_lab.runs import short_hash, shown_pictures, write
+from soundini_lab.claim_edits import AIDED, BASELINES, PLAIN, Results, stored_frames
+from soundini_lab.runs import short_hash
 
 CONTESTS = (*((loop, other) for loop in (PLAIN, AIDED) for other in BASELINES), (AIDED, PLAIN))
 _CHOICES = ("above", "below", "tie")
 
 
 def vote_table(results: Results, folder: Path) -> list[list[str]]:
-    """Write a picture of each contest in each case, and their key. Count the votes that the folder holds on them."""
-    votes, chance = _read_votes(folder / "votes.csv"), random.Random(0)
+    """Write an image of each contest in each case, and a key with the methods' names. Count the votes in ``votes.csv``."""
+    votes, rng = _read_votes(folder / "votes.csv"), random.Random(0)
     key = ["picture,above,below"]
     rows = [["ours", "against", "wins", "losses", "ties", "p of a sign test"]]
     for contest in CONTESTS:
         winners: Counter[str] = Counter()
         for case in dict.fromkeys(case for case, _ in results):
-            names = chance.sample(contest, 2)
+            names = rng.sample(contest, 2)
             edits = [results[case, name] for name in names]
-            # Other settings give another name, so that no vote counts for a picture that the judge has not seen.
+            # Other settings give another name, so that no vote counts for an image that the voter has not seen.
             file = f"{short_hash({'of': [each['shown'] for each in edits]})[:8]}-{case.kind}.png"
-            picture = np.vstack([_laid_out(shown_pictures(folder, x)["edited"]) for x in edits])
-            write(folder / "pairs" / file, cv2.imencode(".png", picture[..., ::-1])[1].tobytes())
+            image = np.vstack([_in_two_rows(stored_frames(folder, x)["edited"]) for x in edits])
+            make_folder_of(path := folder / "pairs" / file)
+            write_png(path, image)
             key.append(",".join([file, *names]))
             if file in votes:
                 winners[[*names, "tie"][_CHOICES.index(votes[file])]] += 1
         wins, losses, ties = (winners[name] for name in (*contest, "tie"))
         rows.append([*contest, str(wins), str(losses), str(ties), f"{sign_test(wins, losses):.3f}"])
-    write(folder / "pairs.csv", "\n".join(key) + "\n")
+    write_whole(folder / "pairs.csv", "\n".join(key) + "\n")
     return rows
 
 
@@ -46,7 +51,7 @@ def sign_test(wins: int, losses: int) -> float:
     return min(1.0, 2 * sum(math.comb(count, k) for k in range(min(wins, losses) + 1)) / 2**count)
 
 
-def _laid_out(frames: np.ndarray) -> np.ndarray:
+def _in_two_rows(frames: np.ndarray) -> np.ndarray:
     """Put frames into two rows, with a black margin below."""
     rows = [np.hstack(list(row)) for row in np.split(frames, 2)]
     return np.pad(np.vstack(rows), ((0, 24), (0, 0), (0, 0)))

@@ -1,4 +1,8 @@
-"""The claims of the paper, each as a comparison of two ways to edit the same clips."""
+"""Check the claims of the paper for ``soundini benchmark paper``, and write the page with the results.
+
+Each claim compares two *variants*, which are ways to edit (see ``claim_edits.py``), on the same *cases*, which are clips with
+their sounds (see ``claim_cases.py``). The *plain loop* is the published method, and the *aided loop* adds our temporal aids.
+"""
 
 import math
 import statistics
@@ -9,42 +13,25 @@ from pathlib import Path
 
 import cv2
 import numpy as np
+from scipy import stats
 
+from soundini.base.files import write_whole
 from soundini.base.resize import fit_within
-from soundini_lab.claim_edits import AIDED, BASELINES, PLAIN, VARIANTS, Results
+from soundini_lab.claim_edits import AIDED, BASELINES, PLAIN, VARIANTS, Results, stored_frames
 from soundini_lab.claim_votes import vote_table
-from soundini_lab.report import PictureSheet, write_page
-from soundini_lab.runs import Figures, shown_pictures
+from soundini_lab.report import markdown_table, write_sheet
+from soundini_lab.runs import Figures, machine
 from soundini_lab.steadiness import measure_film
 
-STUDENT = (
-    12.71,
-    4.3,
-    3.18,
-    2.78,
-    2.57,
-    2.45,
-    2.36,
-    2.31,
-    2.26,
-    2.23,
-    2.2,
-    2.18,
-    2.16,
-    2.14,
-    2.13,
-    2.12,
-)
-"""The 97.5 % quantile of Student's t with 1, 2, 3 and more degrees of freedom. For even more, the last is a little too large."""
 HEADER = ["claim", "measure", "ours", "control", "difference", "films differ by", "named", "holds"]
-VISIBLE = 2.0
+MIN_VISIBLE_CHANGE = 2.0
 """Mean difference in grey levels below which two films look alike."""
-RECOGNISED = 1 / 3
+MIN_RECOGNISED_SHARE = 1 / 3
 """Share of the edited frames whose sound SigLIP has to guess, before a claim about their content can hold. It chooses among
 nine classes, or thirteen for the other sounds."""
 LEGEND = f"""These are means over all cases, with the 95 % interval of their paired differences. A claim is unclear if that
-includes 0. It has no visible effect if the films, or two measures in grey levels, differ by less than {VISIBLE:g}. A claim
-about what the films show is not recognised if SigLIP names less than {RECOGNISED:.2f} of our frames."""
+includes 0. It has no visible effect if the films, or two measures in grey levels, differ by less than {MIN_VISIBLE_CHANGE:g}.
+A claim about what the films show is not recognised if SigLIP names less than {MIN_RECOGNISED_SHARE:.2f} of our frames."""
 FILM_LEGEND = """Steadiness is the correlation of neighbouring frames' detail along the video's own flow, and a frozen image gets
 1. Motion is the distance between that flow and the source's, in pixels a second, so flicker counts as motion. Detail is the mean
 local contrast in grey levels. The CLIP score is the cosine between the region and a sentence about the sound, and the CLIP
@@ -74,10 +61,10 @@ PARTS = {
     "a whole frame under water": "whole frame",
     "other sounds": "other sound",
 }
-"""A variant of each part of the test. All variants of a part hear the same."""
+"""One variant for each part of the test. All variants of a part have the same sounds."""
 _IN_GREY_LEVELS = ("last_change", "outside")
-_OF_MEANING = ("probability", "named", "clip")
-_OF_FILMS = ("steadiness", "motion", "detail")
+_CONTENT_METRICS = ("probability", "named", "clip")
+_MOTION_METRICS = ("steadiness", "motion", "detail")
 _SHOWN_SIDE = 240
 
 
@@ -140,7 +127,7 @@ CLAIMS = (
 def paired_difference(ours: Sequence[float], others: Sequence[float]) -> tuple[float, float]:
     """Return the mean difference of at least two pairs, and half of its 95 % confidence interval."""
     differences = [a - b for a, b in zip(ours, others, strict=True)]
-    quantile = STUDENT[min(len(differences) - 2, len(STUDENT) - 1)]
+    quantile = float(stats.t.ppf(0.975, len(differences) - 1))
     error = statistics.stdev(differences) / math.sqrt(len(differences))
     return statistics.fmean(differences), quantile * error
 
@@ -148,24 +135,30 @@ def paired_difference(ours: Sequence[float], others: Sequence[float]) -> tuple[f
 def verdict(
     difference: float, uncertainty: float, visible: float = math.inf, named: float = 1
 ) -> str:
-    """Say whether a difference that should be positive is, and whether anybody could see and recognise it."""
-    if visible < VISIBLE:
+    """Judge a claim by a difference that should be positive.
+
+    Args:
+        visible: how far the compared edits differ, in grey levels.
+        named: share of our frames whose sound the judge recognises.
+    """
+    if visible < MIN_VISIBLE_CHANGE:
         return "no visible effect"
     if difference < -uncertainty:
         return "**no**"
-    if named < RECOGNISED:
+    if named < MIN_RECOGNISED_SHARE:
         return "not recognised"
     return "yes" if difference > uncertainty else "unclear"
 
 
 def table(results: Results, folder: Path) -> list[list[str]]:
+    """Make a row for each claim that has at least two cases."""
     rows = [HEADER]
     for claim in CLAIMS:
-        films, controls = _of(results, claim.ours), _of(results, claim.other)
+        films, controls = _figures_of(results, claim.ours), _figures_of(results, claim.other)
         if len(films) < 2:
             continue
         named = statistics.fmean(each["named"] for each in films)
-        is_of_meaning = claim.metric in _OF_MEANING
+        is_about_content = claim.metric in _CONTENT_METRICS
         ours = [each[claim.metric] for each in films]
         others = [each[claim.other_metric or claim.metric] for each in controls]
         difference, uncertainty = paired_difference(ours, others)
@@ -179,20 +172,22 @@ def table(results: Results, folder: Path) -> list[list[str]]:
             f"{statistics.fmean(others):.{digits}f}",
             f"{difference:+.{digits}f} ± {uncertainty:.{digits}f}",
             "" if claim.other_metric else f"{apart:.1f}",
-            f"{named:.2f}" if is_of_meaning else "",
-            verdict(claim.sign * difference, uncertainty, visible, named if is_of_meaning else 1),
+            f"{named:.2f}" if is_about_content else "",
+            verdict(
+                claim.sign * difference, uncertainty, visible, named if is_about_content else 1
+            ),
         ]
         rows.append(cells)
     return rows
 
 
-def _of(results: Results, variant: str) -> list[Figures]:
+def _figures_of(results: Results, variant: str) -> list[Figures]:
     return [figures for (_, name), figures in results.items() if name == variant]
 
 
 def _distance(films: list[Figures], controls: list[Figures], folder: Path) -> float:
     """Return the mean difference of two edits inside their regions, in grey levels."""
-    stored = ((shown_pictures(folder, each) for each in some) for some in (films, controls))
+    stored = ((stored_frames(folder, each) for each in some) for some in (films, controls))
     return statistics.fmean(
         cv2.absdiff(a["edited"], b["edited"])[a["region"]].mean()
         for a, b in zip(*stored, strict=True)
@@ -200,17 +195,18 @@ def _distance(films: list[Figures], controls: list[Figures], folder: Path) -> fl
 
 
 def film_table(results: Results, real: Mapping[str, tuple[np.ndarray, float]]) -> list[list[str]]:
-    """Put the motion of each method beside its steadiness. A frozen picture would have none, and a steadiness of 1."""
-    metrics = (*_OF_FILMS, "probability")
+    """Put the motion of each method beside its steadiness. A frozen video would have none, and a steadiness of 1."""
+    metrics = (*_MOTION_METRICS, "probability")
     rows = [["film", *(METRICS[metric] for metric in metrics)]]
-    for name in (name for name, variant in VARIANTS.items() if variant.course == "steady"):
+    for name in (name for name, variant in VARIANTS.items() if variant.scenario == "steady"):
         means = (
-            statistics.fmean(each[metric] for each in _of(results, name)) for metric in metrics
+            statistics.fmean(each[metric] for each in _figures_of(results, name))
+            for metric in metrics
         )
         rows.append([name, *(f"{mean:.2f}" for mean in means)])
     for name, (frames, fps) in real.items():
         figures = measure_film(frames, frames[[0] * len(frames)], np.ones(frames.shape[:3]), fps)
-        rows.append([f"real {name}", *(f"{figures[metric]:.2f}" for metric in _OF_FILMS), ""])
+        rows.append([f"real {name}", *(f"{figures[metric]:.2f}" for metric in _MOTION_METRICS), ""])
     return rows
 
 
@@ -218,7 +214,7 @@ def hearing_table(results: Results) -> list[list[str]]:
     """Count the misheard sounds in each of :data:`PARTS`."""
     rows = [["part", "cases", "misheard"]]
     for part, variant in PARTS.items():
-        if films := _of(results, variant):
+        if films := _figures_of(results, variant):
             rows.append([part, str(len(films)), str(sum(each["misheard"] for each in films))])
     return rows
 
@@ -229,7 +225,7 @@ def case_table(results: Results, *names: str) -> list[list[str]]:
     for case in (case for case, name in results if name == names[0]):
         misheard = "yes" if results[case, names[0]]["misheard"] else ""
         shown = (f"{results[case, name]['probability']:.2f}" for name in names)
-        sounds = " to ".join(dict.fromkeys(case.kinds(VARIANTS[names[0]].course)))
+        sounds = " to ".join(dict.fromkeys(case.kinds(VARIANTS[names[0]].scenario)))
         rows.append([case.clip.name, sounds, misheard, *shown])
     return rows
 
@@ -241,13 +237,16 @@ def write_claims(
     command: str,
     page: Path,
 ) -> None:
-    """Write the tables, and a sheet of the first case from the pictures that are stored in a folder."""
+    """Write the tables, and a sheet of the first case from the frames that are stored in ``folder``."""
     rows, made = [], dict.fromkeys(name for _, name in results)
     for name in made:
-        frames = shown_pictures(folder, _of(results, name)[0])["edited"]
+        frames = stored_frames(folder, _figures_of(results, name)[0])["edited"]
         rows.append((textwrap.fill(name, 18), [fit_within(frame, _SHOWN_SIDE) for frame in frames]))
-    about = f"{len(_of(results, AIDED))} cases, in {len(made)} variants"
+    about = f"{len(_figures_of(results, AIDED))} cases, in {len(made)} variants"
+    write_sheet(page.with_suffix(".png"), rows)
     parts = [
+        "# The paper's claims",
+        f"Written by `{command}`: {about}, on {machine()}.",
         table(results, folder),
         LEGEND,
         hearing_table(results),
@@ -259,6 +258,7 @@ def write_claims(
         case_table(results, "source", f"{AIDED} without L_SG", PLAIN, AIDED),
         case_table(results, "other source", "other sound without L_SG", "other sound"),
         case_table(results, "fresh pair", "fresh pair with the true classes"),
-        PictureSheet(page.stem, rows),
+        f"![{page.stem}]({page.stem}.png)",
     ]
-    write_page(page, "The paper's claims", command, about, parts)
+    texts = (part if isinstance(part, str) else markdown_table(part) for part in parts)
+    write_whole(page, "\n\n".join(texts) + "\n")

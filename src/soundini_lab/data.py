@@ -1,4 +1,8 @@
-"""Classes and manifests of the training data, and its split into training and held-out files."""
+"""Folders of training data: their manifests, their labels, and their split.
+
+A *manifest* is ``images.csv`` or ``sounds.csv``, with a row for each file. The split puts each file on a *side*. Trainings read
+only the side ``train``. Files of one *group*, such as the frames of a video, are always on the same side.
+"""
 
 import csv
 import hashlib
@@ -13,7 +17,7 @@ from PIL import Image
 
 from soundini.base.files import is_of_system, write_whole
 from soundini.base.settings_files import check_quotes
-from soundini.errors import MediaError, SoundiniError
+from soundini.errors import MediaError, SoundiniError, first_few
 from soundini.media.sound import load_sound
 from soundini.sound.hearing.listener import NO_EFFECT
 from soundini_lab.recipes import SlimRecipe, VqganRecipe, load_train_recipe
@@ -31,20 +35,6 @@ CLASSES = (
 )
 """Classes of the labelled data and of the judge. The last one has no effect, such as landscapes, speech and silence."""
 
-IMAGE_CLASS = {
-    "fire": "fire",
-    "explosion": "explosion",
-    "storm": "thunderstorm",
-    "rain": "rain",
-    "sea": "sea",
-    "waterfall": "river",
-    "snow": "snow_wind",
-    "ice": "snow_wind",
-    "underwater": "underwater",
-    **dict.fromkeys(("generic", "forest", "clouds", "shine", "sunrise", "smoke", "fog"), NO_EFFECT),
-}
-"""The class that the photographs of a label show. Benchmarks compare edits with them."""
-
 SOUND_CLASS = {
     "fire": "fire",
     "explosion": "explosion",
@@ -57,12 +47,13 @@ SOUND_CLASS = {
     "underwater_bubbles": "underwater",
     "other": NO_EFFECT,
 }
+"""The class of each label of recordings."""
 
 Side = Literal["train", "judge", "held_out"]
 Row = Mapping[str, str]
 
 IMAGE_SHARES: dict[Side, float] = {"held_out": 0.12, "judge": 0.2}
-"""Shares of the groups of pictures with a label. The remaining groups are for training."""
+"""Shares of the groups of images with a label. The remaining groups are for training."""
 
 SOUND_SHARES: dict[Side, float] = {"held_out": 0.15}
 """Shares of the groups of recordings with a label. The remaining groups are for training."""
@@ -154,14 +145,15 @@ def index_folder(folder: Path) -> Iterator[tuple[Path, int]]:
         yield path, len(rows)
 
 
+def csv_lines(path: Path) -> Iterator[str]:
+    """Read a CSV file for a reader of ``csv``. Raise a ``ValueError`` if an unclosed quote would swallow rows."""
+    check_quotes(text := path.read_text("utf-8-sig", newline=""))
+    return io.StringIO(text, newline="")
+
+
 def read_manifest(path: Path) -> list[dict[str, str]]:
     try:
-        with path.open(encoding="utf-8", newline="") as file:
-            check_quotes(file.read())
-            file.seek(0)
-            reader = csv.DictReader(file)
-            missing = {"path", "label"} - set(reader.fieldnames or ())
-            rows = [] if missing else list(reader)
+        rows = list(reader := csv.DictReader(csv_lines(path)))
     except (OSError, ValueError, csv.Error) as error:
         reason = getattr(error, "strerror", None) or error
         raise MediaError(
@@ -169,7 +161,7 @@ def read_manifest(path: Path) -> list[dict[str, str]]:
             file=path,
             why=reason,
         ) from None
-    if missing:
+    if missing := {"path", "label"} - set(reader.fieldnames or ()):
         raise MediaError(
             "{file} has no column {names}; add it", file=path, names=" or ".join(sorted(missing))
         )
@@ -177,11 +169,11 @@ def read_manifest(path: Path) -> list[dict[str, str]]:
 
 
 def known_labels(kind: str) -> set[str]:
-    """Return the labels of images or sounds that the shipped recipes train on, or that benchmarks read."""
+    """Return the labels of images or sounds that the shipped recipes train on."""
     if kind == "sounds":
         return set(SOUND_CLASS)
     recipes = load_train_recipe(SlimRecipe), load_train_recipe(VqganRecipe)
-    return {*IMAGE_CLASS, *(label for recipe in recipes for label in recipe.weights)}
+    return {label for recipe in recipes for label in recipe.weights}
 
 
 def check_manifest(
@@ -212,6 +204,18 @@ def check_manifest(
         else:
             unknown[row["label"]] += 1
     return counts, unknown, damaged
+
+
+def describe_skipped(missing: Sequence[str], damaged: Mapping[str, str]) -> Iterator[str]:
+    """Yield a line about the files that a training cannot use, if there are any. ``damaged`` has their errors by name."""
+    parts = []
+    if missing:
+        parts.append(f"{len(missing)} missing ({first_few(missing)})")
+    if damaged:
+        first = next(iter(damaged.values()))
+        parts.append(f"{len(damaged)} damaged ({first_few(damaged)}; the first: {first})")
+    if parts:
+        yield f"soundini: clips left out: {', '.join(parts)}"
 
 
 def _rows(folder: Path, kind: str) -> Iterator[dict[str, str]]:

@@ -1,9 +1,9 @@
-"""Features of pictures from an ImageNet network, and crops of edited regions."""
+"""Crop the edited region from frames, and describe it by the features of an ImageNet network, for measuring edits."""
 
 import numpy as np
 import torch
 import torch.nn.functional as F
-from torch import Tensor, nn
+from torch import Tensor
 
 from soundini.base.boxes import Box, bounds, roi_box
 from soundini.errors import MaskError
@@ -13,16 +13,8 @@ from soundini.models.perceptual import imagenet_classifier
 SIZE = 160
 """Side in pixels of the network's input."""
 
-HEAD_FEATURES = slice(1280)
-"""Output of the head, which describes the content."""
 
-MIDDLE_FEATURES = slice(1408, 1520)
-"""Means of the 112 channels at stride 16, which describe parts and textures."""
-
-_BATCH_SIZE = 32
-
-
-class PooledFeatures(nn.Module):
+class PooledFeatures:
     """Pooled features of EfficientNet-Lite0, from its head and its stages.
 
     The head (1280 features) describes the content. The stages (24, 40, 112 and 320 channels at strides 4, 8, 16 and 32) describe
@@ -31,32 +23,22 @@ class PooledFeatures(nn.Module):
     """
 
     def __init__(self) -> None:
-        super().__init__()
-        self.network = imagenet_classifier().to(memory_format=torch.channels_last)
-
-    @torch.no_grad()
-    def forward(self, frames: Tensor) -> Tensor:
-        """Compute features: ``[T, 3, H, W]`` in [-1, 1] -> ``[T, 2272]``."""
-        return torch.cat([self._pooled(part) for part in frames.split(_BATCH_SIZE)])
+        self._network = imagenet_classifier()
 
     def region(self, frames: np.ndarray, masks: np.ndarray) -> Tensor:
         """Compute the features of :func:`region_crops`, ``[T, 2272]``."""
-        return self(region_crops(frames, masks, SIZE))
-
-    def _pooled(self, frames: Tensor) -> Tensor:
-        frames = resize_square(frames, SIZE)
-        _, *taps = self.network.scales(frames.contiguous(memory_format=torch.channels_last))
-        pooled = [self.network.head(taps[-1])]
-        for tap in taps:
-            pooled += [tap.mean((2, 3)), tap.var((2, 3), correction=0).sqrt()]
+        _, *maps = self._network.scales(region_crops(frames, masks, SIZE))
+        pooled = [self._network.head(maps[-1])]
+        for each in maps:
+            pooled += [each.mean((2, 3)), each.std((2, 3), correction=0)]
         return torch.cat(pooled, 1)
 
 
-def resize_square(pictures: Tensor, side: int) -> Tensor:
-    """Resize pictures ``[T, 3, H, W]`` in [-1, 1] to a network's input."""
-    if pictures.shape[-2:] == (side, side):
-        return pictures
-    return F.interpolate(pictures, (side, side), mode="bicubic", antialias=True).clamp(-1, 1)
+def resize_square(images: Tensor, side: int) -> Tensor:
+    """Resize images ``[T, 3, H, W]`` in [-1, 1] to a network's input."""
+    if images.shape[-2:] == (side, side):
+        return images
+    return F.interpolate(images, (side, side), mode="bicubic", antialias=True).clamp(-1, 1)
 
 
 def region_crops(frames: np.ndarray, masks: np.ndarray, size: int) -> Tensor:

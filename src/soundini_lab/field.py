@@ -1,4 +1,7 @@
-"""Make clean recordings sound like those of a phone outdoors. All waveforms are mono, at the ear's rate."""
+"""Make clean recordings sound like those of a phone outdoors, to augment the training of the sound networks.
+
+All waveforms are mono, at the sample rate of the sound classifier.
+"""
 
 import av
 import numpy as np

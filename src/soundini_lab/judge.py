@@ -1,7 +1,9 @@
-"""The judge of edits: SigLIP (Zhai et al., ICCV 2023), a public model that compares pictures with sentences."""
+"""The *judge* of edits: SigLIP (Zhai et al., ICCV 2023), a public model that compares images with sentences.
+
+It says which class of sound an edited region looks like. It guides no edit, so its verdict is independent.
+"""
 
 from collections.abc import Mapping
-from importlib import resources
 from pathlib import Path
 
 import numpy as np
@@ -39,7 +41,7 @@ OTHER_SENTENCES = {
     "crickets": ("a photo of a starry night", "stars in a dark sky"),
     "rooster": ("a photo of a sunrise", "a golden sky at dawn"),
 }
-"""Sentences for what the table of sounds gives four more sounds. Only the test of the paper's claims asks for them."""
+"""Sentences for what edits show for four more sounds. Only the test of the paper's claims uses them."""
 
 TURNS = "-to-"
 """Separator of the two classes of a sound that changes, as in ``fire-to-rain``."""
@@ -65,7 +67,7 @@ _RENAMED = {
 
 
 class Judge(nn.Module):
-    """Compares pictures with the classes of sounds.
+    """Compares images with the classes of sounds.
 
     Args:
         network: image tower, ``[B, 3, 224, 224]`` in [-1, 1] -> ``[B, D]``.
@@ -112,7 +114,7 @@ class Judge(nn.Module):
                 why=first_line(error) if download else "not downloaded",
             ) from None
         state = read_state(Path(path))
-        stored = read_state(Path(str(resources.files("soundini_lab") / "judge.safetensors")))
+        stored = read_state(Path(__file__).with_suffix(".safetensors"))
         sentences, others = (
             F.normalize(stored[key].float(), dim=-1) for key in ("sentences", "others")
         )
@@ -127,10 +129,10 @@ class Judge(nn.Module):
         return wider
 
     @torch.no_grad()
-    def likeness(self, pictures: Tensor) -> Tensor:
-        """Compute cosines ``[T, classes]`` of pictures ``[T, 3, H, W]`` in [-1, 1], of any size."""
-        pictures = resize_square(pictures, _SIDE)
-        embeds = torch.cat([self.network(part) for part in pictures.split(_BATCH_SIZE)])
+    def likeness(self, images: Tensor) -> Tensor:
+        """Compute cosines ``[T, classes]`` of images ``[T, 3, H, W]`` in [-1, 1], of any size."""
+        images = resize_square(images, _SIDE)
+        embeds = torch.cat([self.network(part) for part in images.split(_BATCH_SIZE)])
         return F.normalize(embeds, dim=-1) @ self.sentences.T
 
     def region(self, frames: np.ndarray, masks: np.ndarray) -> Tensor:
@@ -138,11 +140,8 @@ class Judge(nn.Module):
         return self.likeness(region_crops(frames, masks, _SIDE))
 
     def probabilities(self, likeness: Tensor) -> Tensor:
+        """Turn the cosines with the classes into their probabilities."""
         return (self.scale * likeness).softmax(-1)
-
-    def forward(self, pictures: Tensor) -> Tensor:
-        """Compute the probability of each class, ``[T, classes]``."""
-        return self.probabilities(self.likeness(pictures))
 
 
 def class_columns(sound: str) -> list[int]:
@@ -158,6 +157,7 @@ def class_columns(sound: str) -> list[int]:
 
 
 def _image_tower(state: Mapping[str, Tensor]) -> nn.Module:
+    """Load the published weights of the image tower into timm's network."""
     import timm  # slow to import
 
     converted: dict[str, Tensor] = {}

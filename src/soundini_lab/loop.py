@@ -1,25 +1,29 @@
-"""The training loop, with distributed processes, events, logs, checkpoints and final weights."""
+"""What all trainings share: the optimiser's step, a running average of the weights, logs, checkpoints, and several processes.
+
+A *run* is the folder of one training. A training that is started again with the same folder resumes from its checkpoint.
+"""
 
 import copy
 import csv
 import json
 import math
 import os
-from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, field
+from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
+from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
-import numpy as np
 import torch
 import torch.distributed as dist
 from safetensors import safe_open
-from safetensors.torch import save_file
 from torch import Tensor, nn
 from torch.distributed.nn.functional import all_gather
 
-from soundini.base.files import PartialFile, make_folder_of
-from soundini.errors import ConfigError
+from soundini.errors import ConfigError, ModelError
+from soundini.events import PicturesSeen
+from soundini.models.checkpoints.files import write_safetensors
+from soundini.models.state_files import read_state
 from soundini_lab.recipes import TrainRecipe
 
 if TYPE_CHECKING:
@@ -78,6 +82,7 @@ class Workers:
         return torch.cat(all_gather(part)) if self.count > 1 else part
 
     def wait(self) -> None:
+        """Wait until all processes have come this far."""
         if self.count > 1:
             dist.barrier()
 
@@ -98,46 +103,29 @@ class Workers:
             dist.destroy_process_group()
 
 
+ONE_PROCESS = Workers()
+
+
 @dataclass(frozen=True)
 class TrainStep:
-    """An optimiser step is done. ``figures`` are further metrics for the log."""
+    """An optimiser step is done. With ``is_saved``, the run can resume after it."""
 
     step: int
     total: int
     loss: float
-    figures: Mapping[str, float] = field(default_factory=dict)
+    is_saved: bool
 
 
-@dataclass(frozen=True)
-class CheckpointSaved:
-    """A complete training checkpoint is on disk."""
-
-    step: int
-    path: Path
-
-
-@dataclass(frozen=True)
-class SamplesReady:
-    """Sample pictures of the network in training, ``uint8 [S, S, 3]``, by class or label."""
-
-    step: int
-    pictures: Mapping[str, np.ndarray]
-
-
-TrainEvent = TrainStep | CheckpointSaved | SamplesReady | str
-"""Events of a training. Text is a message for the user."""
-
+TrainEvent = TrainStep | PicturesSeen | str
+"""The progress of a training or of its preparation, or a message for the user."""
 
 CHECKPOINT_FILE = "last.safetensors"
 LOG_FILE = "log.csv"
 
 
-def adamw(
-    rates: Iterable[tuple[nn.Module, float]], *, beta2: float = 0.999, weight_decay: float = 0.05
-) -> torch.optim.Optimizer:
-    """Create AdamW with a peak learning rate for each part."""
-    groups = [{"params": list(part.parameters()), "lr": rate} for part, rate in rates]
-    return torch.optim.AdamW(groups, betas=(0.9, beta2), weight_decay=weight_decay)
+def parameter_groups(rates: Iterable[tuple[nn.Module, float]]) -> list[dict[str, Any]]:
+    """Give the parameters of each part of a network a peak learning rate, in the form that optimisers take."""
+    return [{"params": list(part.parameters()), "lr": rate} for part, rate in rates]
 
 
 class Trainer[ModuleT: nn.Module]:
@@ -151,7 +139,7 @@ class Trainer[ModuleT: nn.Module]:
 
     Attributes:
         average: a copy of the module with the running average of its weights. The decay is lower during the first steps.
-        done: number of steps that earlier runs finished.
+        steps: the numbers of the steps that are left, counted from 0.
     """
 
     def __init__(
@@ -161,23 +149,20 @@ class Trainer[ModuleT: nn.Module]:
         recipe: TrainRecipe,
         folder: Path,
         total: int,
-        workers: Workers = Workers(),
+        workers: Workers = ONE_PROCESS,
         *,
         max_norm: float | None = 1.0,
     ) -> None:
         self.module = module
         self.recipe = recipe
         self.folder = folder
-        self.total = total
         self.workers = workers
         self._optimizer = optimizer
         self._max_norm = max_norm
         self._rates = [group["lr"] for group in optimizer.param_groups]
         self.average = copy.deepcopy(module).eval().requires_grad_(False)
-        self._updates = self.done = 0
         try:
-            if (folder / CHECKPOINT_FILE).exists():
-                self._load()
+            self.steps = range(self._load() if (folder / CHECKPOINT_FILE).exists() else 0, total)
         except KeyError, RuntimeError, ValueError:
             raise ConfigError(
                 "{folder} has a run of another network; choose another folder", folder=folder
@@ -186,33 +171,31 @@ class Trainer[ModuleT: nn.Module]:
 
     def learn(
         self, step: int, loss: Tensor, factor: float, metrics: Mapping[str, Tensor] | None = None
-    ) -> Iterator[TrainStep | CheckpointSaved]:
-        """Take an optimiser step, and save a checkpoint if it is due.
+    ) -> TrainStep:
+        """Take one of :attr:`steps`, and save a checkpoint if it is due.
 
         Args:
-            step: number of finished steps.
             factor: factor on the learning rates.
-            metrics: other metrics for the log.
+            metrics: further values for the log.
         """
         for group, rate in zip(self._optimizer.param_groups, self._rates, strict=True):
             group["lr"] = rate * factor
         self._optimizer.zero_grad(set_to_none=True)
         loss.backward()
-        mean = self.workers.average(self.module, loss)
-        logged = {name: float(value.detach()) for name, value in (metrics or {}).items()}
+        logged = {"loss": self.workers.average(self.module, loss)}
+        logged |= {name: float(value.detach()) for name, value in (metrics or {}).items()}
         if self._max_norm is not None:
             parameters = self.module.parameters()
             logged["grad_norm"] = float(nn.utils.clip_grad_norm_(parameters, self._max_norm))
         self._optimizer.step()
-        self._update_average()
-        event = TrainStep(step + 1, self.total, mean, logged)
+        done = step + 1
+        self._update_average(min(self.recipe.ema, (1 + done) / (10 + done)))
+        is_due = done % self.recipe.save_every == 0 or done == self.steps.stop
         if self.workers.first:
-            self._log(event)
-        yield event
-        is_due = event.step % self.recipe.save_every == 0 or event.step == self.total
-        if self.workers.first and is_due:
-            self._save(event.step)
-            yield CheckpointSaved(event.step, self.folder / CHECKPOINT_FILE)
+            self._log(done, logged)
+            if is_due:
+                self._save(done)
+        return TrainStep(done, self.steps.stop, logged["loss"], is_due)
 
     def finish(self) -> None:
         """Freeze the module, with the running average of its weights."""
@@ -224,7 +207,7 @@ class Trainer[ModuleT: nn.Module]:
         self.folder.mkdir(parents=True, exist_ok=True)
         path = self.folder / LOG_FILE
         lines = path.read_bytes().splitlines(keepends=True) if path.exists() else []
-        kept = [row for row in lines[1:] if int(row.partition(b",")[0]) <= self.done]
+        kept = [row for row in lines[1:] if int(row.partition(b",")[0]) <= self.steps.start]
         path.write_bytes(b"".join(lines[:1] + kept))
         try:
             from torch.utils.tensorboard import SummaryWriter
@@ -232,40 +215,36 @@ class Trainer[ModuleT: nn.Module]:
             return None
         return SummaryWriter(str(self.folder))
 
-    def _log(self, event: TrainStep) -> None:
-        metrics = {"loss": event.loss, **event.figures}
+    def _log(self, step: int, metrics: Mapping[str, float]) -> None:
         with (self.folder / LOG_FILE).open("a", encoding="utf-8", newline="") as file:
             writer = csv.writer(file)
             if not file.tell():
                 writer.writerow(["step", *metrics])
-            writer.writerow([event.step, *(f"{value:.6g}" for value in metrics.values())])
+            writer.writerow([step, *(f"{value:.6g}" for value in metrics.values())])
         if self._board is not None:
             for name, value in metrics.items():
-                self._board.add_scalar(name, value, event.step)
+                self._board.add_scalar(name, value, step)
             self._board.flush()
 
     @torch.no_grad()
-    def _update_average(self) -> None:
-        self._updates += 1
-        decay = min(self.recipe.ema, (1 + self._updates) / (10 + self._updates))
-        for old, new in zip(
-            *(m.state_dict().values() for m in (self.average, self.module)), strict=True
-        ):
+    def _update_average(self, decay: float) -> None:
+        averages = self.average.state_dict()
+        for name, new in self.module.state_dict().items():
             if new.is_floating_point():
-                old.lerp_(new, 1 - decay)
+                averages[name].lerp_(new, 1 - decay)
             else:
-                old.copy_(new)
+                averages[name].copy_(new)
 
     def _save(self, step: int) -> None:
         tensors = {f"model.{k}": v for k, v in self.module.state_dict().items()}
         tensors |= {f"ema.{k}": v for k, v in self.average.state_dict().items()}
         for index, state in self._optimizer.state_dict()["state"].items():
             tensors |= {f"optimizer.{index}.{k}": torch.as_tensor(v) for k, v in state.items()}
-        recipe = json.dumps(self.recipe.model_dump())
-        meta = {"step": str(step), "ema_updates": str(self._updates), "recipe": recipe}
+        meta = {"step": str(step), "recipe": json.dumps(self.recipe.model_dump())}
         write_tensors(tensors, self.folder / CHECKPOINT_FILE, meta)
 
-    def _load(self) -> None:
+    def _load(self) -> int:
+        """Restore the checkpoint, and return the number of its steps."""
         parts: dict[str, dict[str, Tensor]] = {"model": {}, "ema": {}, "optimizer": {}}
         with safe_open(self.folder / CHECKPOINT_FILE, "pt") as file:
             meta = file.metadata()
@@ -279,8 +258,7 @@ class Trainer[ModuleT: nn.Module]:
             index, key = name.split(".", 1)
             state.setdefault(int(index), {})[key] = value
         self._optimizer.load_state_dict({**self._optimizer.state_dict(), "state": state})
-        self._updates = int(meta["ema_updates"])
-        self.done = int(meta["step"])
+        return int(meta["step"])
 
 
 def lr_factor(step: int, steps: int, *, warmup: int, decay: float) -> float:
@@ -297,15 +275,20 @@ def lr_factor(step: int, steps: int, *, warmup: int, decay: float) -> float:
 
 
 def write_half(state: Mapping[str, Tensor], path: Path) -> None:
+    """Write weights in float16."""
     write_tensors({k: v.half() if v.is_floating_point() else v for k, v in state.items()}, path)
 
 
 def write_tensors(
     state: Mapping[str, Tensor], path: Path, meta: dict[str, str] | None = None
 ) -> None:
-    """Write tensors and metadata atomically, and create the folder."""
-    make_folder_of(path)
-    # with a fixed token, killed runs leave at most one partial file
-    with PartialFile(path, "train") as file:
-        save_file({k: v.contiguous() for k, v in state.items()}, file.partial, metadata=meta)
-        file.commit()
+    # With a fixed token, killed runs leave at most one partial file.
+    write_safetensors(path, state, meta, token="train")
+
+
+def cached_tensor(path: Path, compute: Callable[[], Tensor]) -> Tensor:
+    """Read a tensor from a file of a cache. If the file is missing or damaged, compute the tensor and write it there."""
+    with suppress(ModelError, KeyError):
+        return read_state(path)["values"].clone()
+    write_safetensors(path, {"values": (values := compute())})
+    return values

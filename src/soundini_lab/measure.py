@@ -1,10 +1,13 @@
-"""Measure an edited file: its coherence, the part outside the region, its likeness to the sound, and its timing."""
+"""Measure an edited file against its source: flicker, changes outside the region, likeness to the sound, and timing.
+
+``soundini measure`` and ``benchmark`` use this. The *judge* is SigLIP, which says how much a region looks like the sound's class.
+The *joint space* is the space of image and sound embeddings in which the edit was guided.
+"""
 
 import math
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from contextlib import closing
 from dataclasses import asdict, dataclass, field, replace
-from itertools import islice, pairwise
 from pathlib import Path
 from typing import Any
 
@@ -39,11 +42,8 @@ from soundini.sound.track.hearing import SoundTrack, is_drawn
 from soundini_lab.data import CLASSES
 from soundini_lab.features import PooledFeatures, region_crops
 from soundini_lab.judge import SENTENCES, Judge, class_columns
-from soundini_lab.metrics import FidelityMeter, MotionMeter, peak_alignment
+from soundini_lab.metrics import WeightedMean, peak_alignment, psnr, ssim_map
 from soundini_lab.report import spread_frames
-
-_CHUNK_FRAMES = 8
-"""Frames that are in memory at a time, in addition to the last one before them."""
 
 _MAX_JUDGED_FRAMES = 12
 """Frames of an edit for the judge, evenly spaced. It takes half a second per frame on a CPU."""
@@ -58,7 +58,8 @@ class EditMeasures:
     whole: TemporalFigures | None
     """Warp error of the whole frame."""
     motion: float | None
-    """Motion that the edit adds, see :class:`.metrics.MotionMeter`, as a share of the frame's shorter side per frame."""
+    """Mean distance between the flow of the edit and that of its source, as a share of the frame's shorter side per frame. It
+    is 0 for an effect that is fixed to the scene. Flicker counts as motion too, and neither large nor small values are better."""
     similarity: tuple[float | None, float | None]
     """Mean cosine between ImageNet features of the region in neighbouring frames, for the source and for the edit."""
     psnr_outside: float | None
@@ -119,13 +120,8 @@ class EditMeasures:
     @property
     def likeness_follows(self) -> float | None:
         """Rank correlation between loudness and added likeness, or None."""
-        known = [
-            (loudness, after - before)
-            for loudness, before, after in zip(
-                self.loudness, self.likeness_before, self.likeness_after, strict=False
-            )
-            if before is not None and after is not None
-        ]
+        frames = zip(self.loudness, self.likeness_before, self.likeness_after, strict=False)
+        known = [(level, b - a) for level, a, b in frames if a is not None and b is not None]
         return rank_correlation(*np.array(known).T) if known else None
 
     @property
@@ -152,10 +148,10 @@ def measure_edit(
     pack: Pack | None = None,
     *,
     number: int = 0,
-) -> Iterator[PicturesSeen | EditMeasures]:
+) -> Generator[PicturesSeen, None, EditMeasures]:
     """Compare an edited file with its source, mask and sound.
 
-    Except for the joint score, no figure uses a network that guided the edit. Only a few frames are in memory at a time. The
+    Except for the joint score, no figure uses a network that guided the edit. Only two frames are in memory at a time. The
     diffusion prior is not loaded.
 
     Args:
@@ -165,9 +161,6 @@ def measure_edit(
         pack: the models of the edit, if they are already loaded.
         number: number of the sound to measure, in its own region, if the edit has several. Figures of the outside are the same
             for all.
-
-    Yields:
-        The progress, and finally the figures.
     """
     if sound is not None:
         class_columns(sound)  # raises an error if a class is unknown
@@ -188,9 +181,11 @@ def measure_edit(
                 class_columns(sound)  # raises an error if a class is unknown
             elif sound not in CLASSES:
                 sound = ""
-        meter = _Figures(edit.pack, track, judge if sound else None, sound)
-        yield from _compare(edit, number, edited, meter)
-        yield meter.figures(track.strength)
+        meter = _EditMeter(edit.pack, track, judge if sound else None, sound)
+        for done, (source, result, masks) in enumerate(_read_frames(edit, edited), 1):
+            meter.add(source, result, masks[number], np.max(masks, 0))
+            yield PicturesSeen(done, len(edit.frames))
+        return meter.measures()
 
 
 def _load_without_prior(request: EditRequest) -> Pack:
@@ -206,184 +201,159 @@ def _load_without_prior(request: EditRequest) -> Pack:
     return load_encoders(models, device=device, flow=flow, sound_encoder=recipe.joint.sound_encoder)
 
 
-def _compare(edit: FileEdit, number: int, edited: Path, meter: _Figures) -> Generator[PicturesSeen]:
-    with Video(edit.request.video) as before, Video(edited) as after:
-        was, now = (f"{r.info.width}x{r.info.height}" for r in (before, after))
-        height, width = before.info.height, before.info.width
-        if now not in (
-            was,
-            f"{width + width % 2}x{height + height % 2}",
-        ):  # results have even sides
+def _read_frames(
+    edit: FileEdit, edited: Path
+) -> Iterator[tuple[np.ndarray, np.ndarray, tuple[np.ndarray, ...]]]:
+    """Yield each source frame with its edited frame, and with the mask of each sound."""
+    with Video(edit.request.video) as source, Video(edited) as result:
+        source_size, size = (f"{x.info.width}x{x.info.height}" for x in (source, result))
+        height, width = source.info.height, source.info.width
+        padded_size = f"{width + width % 2}x{height + height % 2}"  # outputs have even sides
+        if size not in (source_size, padded_size):
             raise MediaError(
                 "{file} is {now}, its source {was}; name the recipe that made it",
                 file=edited,
-                now=now,
-                was=was,
+                now=size,
+                was=source_size,
             )
-        edited_frames = (f.rgb[:height, :width] for f in after.frames())
-        source_frames = (f.rgb for f in before.frames(edit.frames[0], edit.frames[-1] + 1))
-        masks = zip(*(iter(one.region.masks) for one in edit.passes), strict=True)
-        frames = zip(source_frames, edited_frames, masks, strict=False)
-        previous: list[tuple[np.ndarray, np.ndarray, tuple[np.ndarray, ...]]] = []
-        done = 0
-        while chunk := list(islice(frames, _CHUNK_FRAMES)):
-            source, result, regions = (np.stack(x) for x in zip(*previous, *chunk, strict=True))
-            meter.add(source, result, regions[:, number], regions.max(1), len(previous))
-            previous = chunk[-1:]
-            done += len(chunk)
-            yield PicturesSeen(done, len(edit.frames))
-        more = next(edited_frames, None) is not None
-    if more or done != len(edit.frames):
+        edited_frames = (frame.rgb[:height, :width] for frame in result.frames())
+        source_frames = (frame.rgb for frame in source.frames(edit.frames[0], edit.frames[-1] + 1))
+        masks = zip(*(each.region.masks for each in edit.passes), strict=True)
+        count = 0
+        for frames in zip(source_frames, edited_frames, masks, strict=False):
+            yield frames
+            count += 1
+        has_more = next(edited_frames, None) is not None
+    if has_more or count != len(edit.frames):
         raise MediaError(
             "{edited} has {has} frames, but its recipe edits {frame_count}; name the recipe that "
             "made it",
             edited=edited,
-            has=f"more than {done}" if more else done,
+            has=f"more than {count}" if has_more else count,
             frame_count=len(edit.frames),
         )
 
 
-class _Figures:
-    """Computes all figures from a few frames at a time.
+@dataclass
+class _RegionRecord:
+    """What the networks see in the region of one video. ``features`` and ``cosines`` are by the number of the frame."""
 
-    Args:
-        sound: class of the sound, see :func:`measure_edit`.
-    """
+    features: dict[int, Tensor] = field(default_factory=dict)
+    cosines: dict[int, Tensor] = field(default_factory=dict)
+    """The judge's cosine with each class."""
+    joint_scores: list[float] = field(default_factory=list)
+    clip_scores: list[float] = field(default_factory=list)
+
+    def similarity(self) -> float | None:
+        """Compute the mean cosine between the features of neighbouring frames."""
+        pairs = [
+            (x, self.features[i + 1]) for i, x in self.features.items() if i + 1 in self.features
+        ]
+        return _mean([float(F.cosine_similarity(a, b, dim=0)) for a, b in pairs])
+
+
+class _EditMeter:
+    """Collects all figures, frame by frame. For ``sound``, see :func:`measure_edit`."""
 
     def __init__(self, pack: Pack, track: SoundTrack, judge: Judge | None, sound: str) -> None:
         encoders = pack if isinstance(pack, Encoders) else None
         perceptual = load_perceptual("auto", encoders.perceptual_folder if encoders else None)
         assert perceptual is not None
+        self._perceptual, self._network, self._judge = perceptual, PooledFeatures(), judge
         self._flow = encoders.flow if encoders else DISFlow()
         self._joint = (encoders.joint, embed_track(track, encoders.joint)) if encoders else None
-        self._perceptual = perceptual
-        self._network = PooledFeatures()
-        self._judge = judge
-        count = len(track.strength)
-        self._judged = set(spread_frames(count, min(count, _MAX_JUDGED_FRAMES)))
-        self._region = WarpSums()
-        self._whole = WarpSums()
-        self._motion = MotionMeter()
-        self._outside = FidelityMeter()
-        self._distances: list[float] = []
-        self._change: list[float] = []
-        # one list for the source, and one for the edit
-        self._features: tuple[list[Tensor | None], list[Tensor | None]] = ([], [])
-        self._likeness: tuple[list[Tensor | None], list[Tensor | None]] = ([], [])
-        self._scores: tuple[list[float], list[float]] = ([], [])
-        self._clip_scores: tuple[list[float], list[float]] = ([], [])
-        self._sound = sound
+        self._sound, self._loudness = sound, track.strength
         self._classes = class_columns(sound) if sound else []
         self._clip = find_clip(pack) if sound else None
         if self._clip is not None:
             sentences = [SENTENCES[CLASSES[column]][0] for column in self._classes]
             self._sentences = self._clip.embed_text(sentences)
+        self._judged = set(spread_frames(len(track.strength), _MAX_JUDGED_FRAMES))
+        self._region_warp, self._frame_warp = WarpSums(), WarpSums()
+        self._motion, self._error, self._ssim = WeightedMean(), WeightedMean(), WeightedMean()
+        self._distances: list[float] = []
+        self._change: list[float] = []
+        self._source, self._edited = _RegionRecord(), _RegionRecord()
+        self._previous: list[Tensor] = []
 
     @torch.no_grad()
     def add(
-        self,
-        source: np.ndarray,
-        edited: np.ndarray,
-        masks: np.ndarray,
-        all_masks: np.ndarray,
-        known: int,
+        self, source: np.ndarray, edited: np.ndarray, mask: np.ndarray, all_masks: np.ndarray
     ) -> None:
-        """Measure frames, ``uint8 [T, H, W, 3]``, and their pairs.
-
-        Args:
-            masks: the region of the measured sound.
-            all_masks: the regions of all sounds.
-            known: number of frames at the beginning that were already measured. Only their pairs are new.
-        """
-        a, b = (torch.from_numpy(x).movedim(-1, 1).float() / 255 for x in (source, edited))
-        mask = torch.from_numpy(masks)[:, None]
-        outside = torch.from_numpy(all_masks)[:, None] == 0
-        self._add_pairs(a * 2 - 1, b * 2 - 1, (mask > 0).float())
-        for i in range(known, len(source)):
-            one = slice(i, i + 1)
-            self._add_outside(a[one], b[one], outside[one].float())
-            area = float(mask[i].sum())
-            change = float(((b[i] - a[i]).abs().mean(0) * mask[i, 0]).sum())
-            self._add_region(source[one], edited[one], masks[one] if area else None)
-            self._change.append(change / area if area else 0.0)
-
-    def _add_outside(self, source: Tensor, edited: Tensor, outside: Tensor) -> None:
-        self._outside.add(source, edited, outside)
+        """Measure the next frame, ``uint8 [H, W, 3]``, with the region of the measured sound and those of all sounds."""
+        if mask.any():
+            self._add_region(self._source, source[None], mask[None])
+            self._add_region(self._edited, edited[None], mask[None])
+        a, b = (frame.astype(np.float32) / 255 for frame in (source, edited))
+        self._change.append(float((np.abs(b - a).mean(2) * mask).sum() / (mask.sum() or 1)))
+        outside = torch.from_numpy(all_masks == 0).float()
+        self._error.add(torch.from_numpy(np.square(b - a).mean(2)), outside)
+        self._ssim.add(torch.from_numpy(ssim_map(a, b)), outside)
+        before, after = (torch.from_numpy(2 * x - 1).movedim(2, 0)[None] for x in (a, b))
         if outside.any():
-            before, after = ((frame * 2 - 1) * outside for frame in (source, edited))
-            self._distances.append(float(self._perceptual(after, before, outside)))
+            distance = self._perceptual(after * outside, before * outside, outside[None, None])
+            self._distances.append(float(distance))
+        current = [before, after, torch.from_numpy(mask > 0).float()[None, None]]
+        if self._previous:
+            self._add_pair(*map(torch.cat, zip(self._previous, current, strict=True)))
+        self._previous = current
 
-    def _add_region(self, source: np.ndarray, edited: np.ndarray, masks: np.ndarray | None) -> None:
-        """Add the features of a region, before and after the edit."""
+    def _add_region(self, record: _RegionRecord, frames: np.ndarray, masks: np.ndarray) -> None:
         index = len(self._change)
-        for side, frame in enumerate((source, edited)):
-            if masks is None:
-                self._features[side].append(None)
-                self._likeness[side].append(None)
-                continue
-            self._features[side].append(self._network.region(frame, masks)[0])
-            judge = self._judge if index in self._judged else None
-            self._likeness[side].append(None if judge is None else judge.region(frame, masks)[0])
-            if self._joint is not None:
-                joint, sound_embeds = self._joint
-                crop = region_crops(frame, masks, joint.image_size).to(sound_embeds.device)
-                score = F.cosine_similarity(joint.embed_images(crop)[0], sound_embeds[index], dim=0)
-                self._scores[side].append(float(score))
-            if self._clip is not None and index in self._judged:
-                crop = region_crops(frame, masks, self._clip.image_size).to(self._sentences.device)
-                cosines = self._clip.embed_images(crop) @ self._sentences.T
-                self._clip_scores[side].append(float(cosines.max()))
+        record.features[index] = self._network.region(frames, masks)[0]
+        if self._joint is not None:
+            joint, sound_embeds = self._joint
+            crop = region_crops(frames, masks, joint.image_size).to(sound_embeds.device)
+            score = F.cosine_similarity(joint.embed_images(crop)[0], sound_embeds[index], dim=0)
+            record.joint_scores.append(float(score))
+        if self._judge is not None and index in self._judged:
+            record.cosines[index] = self._judge.region(frames, masks)[0]
+        if self._clip is not None and index in self._judged:
+            crop = region_crops(frames, masks, self._clip.image_size).to(self._sentences.device)
+            cosines = self._clip.embed_images(crop) @ self._sentences.T
+            record.clip_scores.append(float(cosines.max()))
 
-    def _add_pairs(self, source: Tensor, edited: Tensor, region: Tensor) -> None:
-        """Add the warp errors and the additional motion of the edit."""
-        flow = self._flow
-        pairs = estimate_pairs(source, flow)
-        self._region += warp_sums(source, edited, pairs, region)
-        self._whole += warp_sums(source, edited, pairs, torch.ones_like(region))
-        side = min(source.shape[-2:])
-        for i, (before, after) in enumerate(pairwise(edited.split(1))):
-            one = slice(i, i + 1)
-            visible = pairs.visible_fwd[one] * region[one]
-            self._motion.add(pairs.flow_fwd[one] / side, flow(before, after) / side, visible)
+    def _add_pair(self, source: Tensor, edited: Tensor, region: Tensor) -> None:
+        """Add the warp errors of two neighbouring frames, and the motion that the edit adds to them."""
+        pair = estimate_pairs(source, self._flow)
+        self._region_warp += warp_sums(source, edited, pair, region)
+        self._frame_warp += warp_sums(source, edited, pair, torch.ones_like(region))
+        added = (self._flow(edited[:1], edited[1:]) - pair.flow_fwd) / min(source.shape[-2:])
+        self._motion.add(added.norm(dim=1, keepdim=True), pair.visible_fwd * region[:1])
 
-    def figures(self, strength: np.ndarray) -> EditMeasures:
-        """Summarise the figures.
+    def measures(self) -> EditMeasures:
+        source, edited, classes = self._source, self._edited, self._classes
 
-        Args:
-            strength: strength of the sound at each frame, ``[T]``.
-        """
-        columns = self._classes
-        before, after = (self._probabilities(side) for side in (0, 1))
-        likeness = [_compute_each(side, lambda c: c[columns].max()) for side in self._likeness]
+        def per_frame(
+            record: _RegionRecord, pick: Callable[[Tensor], Tensor]
+        ) -> list[float | None]:
+            cosines = map(record.cosines.get, range(len(self._change)))
+            return [None if each is None else float(pick(each)) for each in cosines]
+
+        def probabilities(cosines: Tensor) -> Tensor:
+            assert self._judge is not None
+            return self._judge.probabilities(cosines)[classes]
+
         return EditMeasures(
             sound=self._sound,
-            region=self._region.figures(),
-            whole=self._whole.figures(),
-            motion=self._motion.mean,
-            similarity=(_similarity(self._features[0]), _similarity(self._features[1])),
-            psnr_outside=self._outside.psnr,
-            ssim_outside=self._outside.ssim,
+            region=self._region_warp.figures(),
+            whole=self._frame_warp.figures(),
+            motion=self._motion.value,
+            similarity=(source.similarity(), edited.similarity()),
+            psnr_outside=psnr(self._error.value),
+            ssim_outside=self._ssim.value,
             perceptual=self._perceptual.name,
             perceptual_outside=_mean(self._distances),
-            loudness=strength.tolist(),
+            loudness=self._loudness.tolist(),
             change=self._change,
-            before=_compute_each(before, lambda p: p[columns].sum()),
-            after=_compute_each(after, lambda p: p[columns].sum()),
-            turn=_compute_each(after, lambda p: p[columns[1]] - p[columns[0]])
-            if len(columns) > 1
-            else [],
-            joint_score=(_mean(self._scores[0]), _mean(self._scores[1])),
-            likeness_before=likeness[0],
-            likeness_after=likeness[1],
-            clip_score=(_mean(self._clip_scores[0]), _mean(self._clip_scores[1])),
+            before=per_frame(source, lambda x: probabilities(x).sum()),
+            after=per_frame(edited, lambda x: probabilities(x).sum()),
+            turn=per_frame(edited, lambda x: probabilities(x).diff()) if len(classes) > 1 else [],
+            joint_score=(_mean(source.joint_scores), _mean(edited.joint_scores)),
+            likeness_before=per_frame(source, lambda x: x[classes].max()),
+            likeness_after=per_frame(edited, lambda x: x[classes].max()),
+            clip_score=(_mean(source.clip_scores), _mean(edited.clip_scores)),
         )
-
-    def _probabilities(self, side: int) -> list[Tensor | None]:
-        judge = self._judge
-        return [
-            None if judge is None or cosines is None else judge.probabilities(cosines)
-            for cosines in self._likeness[side]
-        ]
 
 
 def find_clip(pack: Pack) -> EmbedsText | None:
@@ -394,18 +364,6 @@ def find_clip(pack: Pack) -> EmbedsText | None:
         return None
 
 
-def _compute_each(
-    values: Sequence[Tensor | None], compute: Callable[[Tensor], Tensor]
-) -> list[float | None]:
-    return [None if value is None else float(compute(value)) for value in values]
-
-
 def _mean(values: Sequence[float | None]) -> float | None:
     known = [value for value in values if value is not None]
     return float(np.mean(known)) if known else None
-
-
-def _similarity(features: Sequence[Tensor | None]) -> float | None:
-    """Compute the mean cosine between neighbouring regions."""
-    known = [(a, b) for a, b in pairwise(features) if a is not None and b is not None]
-    return _mean([float(F.cosine_similarity(a, b, dim=0)) for a, b in known])

@@ -1,7 +1,8 @@
-"""Metrics of pictures, clips and curves. None of them uses a network that guides edits."""
+"""Standard metrics for ``measure`` and ``benchmark``: SSIM, AV-Align, bootstrap intervals, and FVD with its network I3D."""
 
 import math
 from collections.abc import Sequence
+from pathlib import Path
 
 import cv2
 import numpy as np
@@ -11,46 +12,40 @@ from torch import Tensor, nn
 from torchvision.ops import FrozenBatchNorm2d
 
 from soundini.errors import ConfigError
-from soundini.models.state_files import without_weights
+from soundini.models.checkpoints.files import read_checkpoint, strip_prefix
+from soundini.models.checkpoints.formats import rename_weights
+from soundini.models.state_files import load_weights, naming, without_weights
 
 
-class FidelityMeter:
-    """Computes weighted PSNR and SSIM (Wang et al. 2004) over the frames of a video.
-
-    PSNR = 10 log10(1 / MSE) for pixels in [0, 1], with the weighted mean squared error of all frames. SSIM is the weighted mean
-    of its map. As this depends on a window around each pixel, a change affects SSIM up to 5 pixels outside its edge.
-    """
+class WeightedMean:
+    """The mean of a map over many frames, in which each pixel counts by its weight."""
 
     def __init__(self) -> None:
-        self._error = self._similarity = self._weight = 0.0
+        self._sum = self._weight = 0.0
 
-    def add(self, source: Tensor, edited: Tensor, weight: Tensor) -> None:
-        """Compare frames ``[T, 3, H, W]`` in [0, 1], with pixel weights."""
-        squares = (edited - source).square()
-        self._error += float((squares.mean(1, keepdim=True) * weight).double().sum())
-        for a, b, weights in zip(source, edited, weight[:, 0], strict=True):
-            similarity = _similarity(a.movedim(0, 2).numpy(), b.movedim(0, 2).numpy())
-            self._similarity += float((similarity.mean(2) * weights.numpy()).sum(dtype=np.float64))
+    def add(self, values: Tensor, weight: Tensor) -> None:
+        """Add values and their weights, of the same shape. A value may be NaN where its weight is 0."""
+        self._sum += float(torch.where(weight > 0, values * weight, 0).double().sum())
         self._weight += float(weight.double().sum())
 
     @property
-    def psnr(self) -> float | None:
-        """PSNR in dB, infinite for equal frames, or None without weights."""
-        if self._weight == 0:
-            return None
-        return math.inf if self._error == 0 else 10 * math.log10(self._weight / self._error)
-
-    @property
-    def ssim(self) -> float | None:
-        """SSIM, at most 1, or None if all weights are 0."""
-        return self._similarity / self._weight if self._weight else None
+    def value(self) -> float | None:
+        """The mean, or None if all weights are 0."""
+        return self._sum / self._weight if self._weight else None
 
 
-def _similarity(a: np.ndarray, b: np.ndarray) -> np.ndarray:
-    """Compute the map of structural similarity, for pixels in [0, 1].
+def psnr(mean_squared_error: float | None) -> float | None:
+    """Convert the error of pixels in [0, 1] to dB."""
+    if mean_squared_error is None:
+        return None
+    return -10 * math.log10(mean_squared_error) if mean_squared_error else math.inf
+
+
+def ssim_map(a: np.ndarray, b: np.ndarray) -> np.ndarray:
+    """Compute the structural similarity (Wang et al. 2004) of each pixel of two images ``[H, W, 3]`` in [0, 1], as ``[H, W]``.
 
     It is ``(2 μa μb + c1)(2 σab + c2) / ((μa² + μb² + c1)(σa² + σb² + c2))``, with means over a Gaussian window of 11 pixels with
-    a standard deviation of 1.5, as in the authors' code.
+    a standard deviation of 1.5, as in the authors' code. So a change affects the map up to 5 pixels beyond its edge.
     """
 
     def mean(x: np.ndarray) -> np.ndarray:
@@ -63,37 +58,13 @@ def _similarity(a: np.ndarray, b: np.ndarray) -> np.ndarray:
     c1 = 0.01**2
     c2 = 0.03**2
     likeness = (2 * mean_a * mean_b + c1) * (2 * covariance + c2)
-    return likeness / ((mean_a**2 + mean_b**2 + c1) * (variances + c2))
-
-
-class MotionMeter:
-    """Computes the weighted mean difference between the flow of an edit and that of its source.
-
-    It is 0 for an effect that is fixed to the scene, and the motion of the flames for fire in front of a still wall. Flicker
-    counts as motion too, so look at the warp error as well. Neither large nor small values are better.
-    """
-
-    def __init__(self) -> None:
-        self._length = self._weight = 0.0
-
-    def add(self, source: Tensor, edited: Tensor, weight: Tensor) -> None:
-        """Compare flows ``[N, 2, H, W]``, with weights ``[N, 1, H, W]``."""
-        length = (edited - source).square().sum(1, keepdim=True).sqrt()
-        # torch.where, because flows may be infinite or NaN where the weight is 0
-        counted = torch.where(weight > 0, length * weight, torch.zeros_like(length))
-        self._length += float(counted.double().sum())
-        self._weight += float(weight.double().sum())
-
-    @property
-    def mean(self) -> float | None:
-        """Mean length in the unit of the flows, or None without weights."""
-        return self._length / self._weight if self._weight else None
+    return (likeness / ((mean_a**2 + mean_b**2 + c1) * (variances + c2))).mean(2)
 
 
 def frechet_distance(a: Tensor, b: Tensor) -> float:
     """Compute the squared Fréchet distance between two sets of features.
 
-    This is FID for pictures and FVD for clips: |m_a - m_b|^2 + tr(C_a + C_b - 2 (C_a C_b)^(1/2)), with unbiased covariances C
+    On the features of I3D, this is FVD: |m_a - m_b|^2 + tr(C_a + C_b - 2 (C_a C_b)^(1/2)), with unbiased covariances C
     (Heusel et al. 2017, arXiv 1706.08500, equation 6). It is biased upwards for small sets, so only compare sets of equal size.
     They need at least 2 items.
 
@@ -106,23 +77,6 @@ def frechet_distance(a: Tensor, b: Tensor) -> float:
     root = torch.linalg.svdvals(centred[0] @ centred[1].T).sum()
     trace = centred[0].square().sum() + centred[1].square().sum() - 2 * root
     return float((means[0] - means[1]).square().sum() + trace)
-
-
-def kernel_distance(a: Tensor, b: Tensor) -> float:
-    """Compute the unbiased squared maximum mean discrepancy.
-
-    The kernel is k(x, y) = (x·y / D + 1)^3. This is KID (Binkowski et al. 2018, arXiv 1801.01401, equation 4) with another
-    network, so values are not comparable with published ones. They can be slightly negative.
-    """
-
-    def kernel(x: Tensor, y: Tensor) -> Tensor:
-        return (x.double() @ y.double().T / x.shape[1] + 1) ** 3
-
-    def within(x: Tensor) -> Tensor:
-        k = kernel(x, x)
-        return (k.sum() - k.diagonal().sum()) / (len(x) * (len(x) - 1))
-
-    return float(within(a) + within(b) - 2 * kernel(a, b).mean())
 
 
 def peak_alignment(loudness: np.ndarray, change: np.ndarray) -> float | None:
@@ -166,12 +120,12 @@ MIN_FRAMES = 9
 """Minimum length of a clip for the network's last pooling."""
 
 _INPUT_SIDE = 224
-_BATCH_SIZE = 4
 _STEM = {
     "Conv3d_1a_7x7": (3, 64, 7, 2),
     "Conv3d_2b_1x1": (64, 64, 1, 1),
     "Conv3d_2c_3x3": (64, 192, 3, 1),
 }
+"""Input channels, output channels, kernel size and stride of the first layers."""
 _MIXED = {
     "Mixed_3b": (192, 64, 96, 128, 16, 32, 32),
     "Mixed_3c": (256, 128, 128, 192, 32, 96, 64),
@@ -183,6 +137,7 @@ _MIXED = {
     "Mixed_5b": (832, 256, 160, 320, 32, 128, 128),
     "Mixed_5c": (832, 384, 192, 384, 48, 128, 128),
 }
+"""Input channels of each Inception block, followed by the output channels of its six units."""
 _POOLED_BEFORE = {
     "Conv3d_2b_1x1": ((1, 3, 3), (1, 2, 2)),
     "Mixed_3b": ((1, 3, 3), (1, 2, 2)),
@@ -190,6 +145,17 @@ _POOLED_BEFORE = {
     "Mixed_5b": ((2, 2, 2), (2, 2, 2)),
 }
 """Kernel and stride (time, rows, columns) of the max pooling before a layer."""
+_OTHER_NAMES = {
+    r"^conv3d_0c_1x1\.": "logits.",
+    r"^conv3d_": "Conv3d_",
+    r"^mixed_": "Mixed_",
+    r"\.branch_0\.": ".b0.",
+    r"\.branch_([12])\.0\.": r".b\1a.",
+    r"\.branch_([12])\.1\.": r".b\1b.",
+    r"\.branch_3\.1\.": ".b3b.",
+    r"\.batch3d\.": ".bn.",
+}
+"""Replacements that convert the names of kinetics_i3d_pytorch to those of pytorch-i3d."""
 
 
 class I3D(nn.Module):
@@ -197,7 +163,6 @@ class I3D(nn.Module):
 
     Parameters have the names of pytorch-i3d's ``rgb_imagenet.pt``. Convolutions and pools use TensorFlow's "same" padding. The
     features of a clip are its logits, averaged over time, as in FVD (Unterthiner et al. 2018, arXiv 1812.01717).
-    :func:`soundini.models.checkpoints.formats.read_i3d` loads the weights.
     """
 
     def __init__(self) -> None:
@@ -208,6 +173,21 @@ class I3D(nn.Module):
             for name, (ins, *outs) in _MIXED.items():
                 self.add_module(name, _Mixed(ins, outs))
             self.logits = _Unit(_MIXED["Mixed_5c"][1] + 640, CLASSES, 1, plain=True)
+
+    @classmethod
+    def from_file(cls, path: Path) -> I3D:
+        """Load a state dict or a TorchScript archive, without running its code.
+
+        Its names are those of pytorch-i3d (``rgb_imagenet.pt``, ``i3d_pretrained_400.pt``) or of kinetics_i3d_pytorch
+        (``model_rgb.pth``).
+        """
+        state = rename_weights(strip_prefix(read_checkpoint(path)), _OTHER_NAMES)
+        weights = {
+            name: x for name, x in state.items() if not name.endswith(".num_batches_tracked")
+        }
+        with naming(path):
+            load_weights(network := cls(), weights, "I3D, of Kinetics-400")
+        return network.float().eval().requires_grad_(False)
 
     @torch.no_grad()
     def forward(self, clip: Tensor) -> Tensor:
@@ -222,11 +202,7 @@ class I3D(nn.Module):
                 least=MIN_FRAMES,
                 count=len(clip),
             )
-        parts = [
-            F.interpolate(part, (_INPUT_SIDE, _INPUT_SIDE), mode="bilinear", align_corners=False)
-            for part in clip.split(_BATCH_SIZE)
-        ]
-        x = torch.cat(parts).movedim(0, 1)[None]
+        x = F.interpolate(clip, (_INPUT_SIDE, _INPUT_SIDE), mode="bilinear").movedim(0, 1)[None]
         for name, layer in self.named_children():
             if name == "logits":
                 x = F.avg_pool3d(x, (2, 7, 7), stride=1)

@@ -1,9 +1,7 @@
-"""Muon (Jordan et al., 2024) for convolutions.
+"""The optimiser Muon (Jordan et al., 2024) for convolutions, with which the slim prior and the ear are trained.
 
 ``torch.optim.Muon`` takes only matrices, and computes in bfloat16, which most processors have to emulate.
 """
-
-from collections.abc import Iterable
 
 import torch
 from torch import Tensor, nn
@@ -18,9 +16,8 @@ MIN_CHANNELS = 32
 class Muon(torch.optim.AdamW):
     """Moves the kernels of hidden convolutions along their orthogonalised momentum, and all other weights as AdamW does."""
 
-    def __init__(self, rates: Iterable[tuple[nn.Module, float]], *, beta2: float) -> None:
-        groups = [{"params": list(part.parameters()), "lr": rate} for part, rate in rates]
-        super().__init__(groups, betas=(0.9, beta2), weight_decay=0)
+    def __init__(self, network: nn.Module, lr: float) -> None:
+        super().__init__(network.parameters(), lr, betas=(0.9, 0.99), weight_decay=0)
 
     @torch.no_grad()
     def step(self) -> None:  # pyright: ignore[reportIncompatibleMethodOverride]

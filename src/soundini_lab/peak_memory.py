@@ -1,4 +1,4 @@
-"""Measure the peak of memory."""
+"""Measure the peak memory of one job of a benchmark."""
 
 import re
 from collections.abc import Callable

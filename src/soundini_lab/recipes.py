@@ -1,4 +1,4 @@
-"""Settings of all trainings."""
+"""The settings of all trainings. A *recipe* is a YAML file of them, and ``recipes/`` holds one for each network."""
 
 from contextlib import suppress
 from pathlib import Path
@@ -18,7 +18,7 @@ class TrainRecipe(Section):
     """File in ``recipes/`` with the settings of the shipped weights."""
 
     batch: int = Field(default=32, ge=1)
-    """Pictures or clips in a step, summed over all processes."""
+    """Images or clips in a step, summed over all processes."""
     lr: float = Field(default=2e-4, gt=0)
     """Peak learning rate of AdamW."""
     ema: float = Field(default=0.999, ge=0, lt=1)
@@ -38,16 +38,16 @@ class TrainRecipe(Section):
 
 
 class CropRecipe(TrainRecipe):
-    """Settings of trainings on crops of labelled pictures."""
+    """Settings of trainings on crops of labelled images."""
 
     dtype: Literal["auto", "float32", "bfloat16"] = "auto"
     """Arithmetic, see :func:`soundini.models.arithmetic.pick_dtype`. Weights and optimiser state are always float32."""
     weights: dict[str, float] = Field(default_factory=dict)
-    """Relative frequency of each picture label."""
+    """Relative frequency of each image label."""
     steps: int = Field(default=1000, ge=1)
     """Optimiser steps."""
     evenness: Share = 0.0
-    """With 0 all pictures of a label are equally likely, with 1 all sources of its pictures."""
+    """With 0 all images of a label are equally likely, with 1 all sources of its images."""
     warmup: int = Field(default=50, ge=1)
     """Steps over which the learning rate rises."""
     decay: Share = 0.4
@@ -55,6 +55,8 @@ class CropRecipe(TrainRecipe):
 
 
 class SlimRecipe(CropRecipe):
+    """Settings of the slim prior, the small diffusion model of the default edit."""
+
     file: ClassVar[str] = "prior-slim.yaml"
 
     sizes: dict[int, float] = Field(default_factory=lambda: {64: 1.0}, min_length=1)
@@ -87,7 +89,7 @@ class VqganRecipe(CropRecipe):
     file: ClassVar[str] = "vqgan.yaml"
 
     size: int = Field(default=64, ge=16)
-    """Side of the pictures in pixels."""
+    """Side of the images in pixels."""
     ch: int = Field(default=16, ge=8, multiple_of=8)
     """Channels at full resolution."""
     ch_mult: tuple[int, ...] = Field(default=(1, 3, 6, 8), min_length=1, max_length=6)
@@ -99,7 +101,7 @@ class VqganRecipe(CropRecipe):
     n_embed: int = Field(default=1024, ge=2, le=65536)
     """Number of codes."""
     min_crop: int = Field(default=96, ge=8)
-    """Minimum side of a crop in pixels. The maximum is the picture's shorter side."""
+    """Minimum side of a crop in pixels. The maximum is the image's shorter side."""
     perceptual: float = Field(default=0.5, ge=0)
     """Weight of the perceptual distance. The weight of the L1 loss is 1."""
     colour: float = Field(default=0.3, ge=0)
@@ -198,16 +200,16 @@ class SoundHeadRecipe(TrainRecipe):
     look_weight: float = Field(default=12.0, ge=0)
     """Weight of the cosine distance to the table's phrases, for a recording whose effect is given."""
     guessed_look_weight: float = Field(default=1.0, ge=0)
-    """The same for all others."""
+    """The same weight for a recording whose effect is guessed."""
 
 
 class EarRecipe(TrainRecipe):
-    """Settings of the ear. The losses against the teacher's features and classes have the weight 1."""
+    """Settings of the ear, our sound classifier. The losses against the teacher's features and classes have the weight 1."""
 
     file: ClassVar[str] = "ear.yaml"
 
     batch: int = Field(default=96, ge=2)
-    """Windows in a step. None is heard twice."""
+    """Windows of one second in a step. None is used twice."""
     steps: int = Field(default=1000, ge=1)
     """Optimiser steps."""
     map_weight: float = Field(default=2.0, ge=0)
@@ -225,8 +227,8 @@ def load_train_recipe[RecipeT: TrainRecipe](
     return read_settings(_located(path) if path else _SHIPPED / model.file, model)
 
 
-def names_network(path: Path) -> bool:
-    """Return whether a recipe is for a command's second network. One that cannot be read is refused when it is loaded."""
+def is_head_recipe(path: Path) -> bool:
+    """Return whether a recipe is a :class:`SoundHeadRecipe`. A file that cannot be read is refused later, when it is loaded."""
     with suppress(OSError, ValueError):
         settings = read_yaml(_located(path))
         return isinstance(settings, dict) and "network" in settings
@@ -234,16 +236,13 @@ def names_network(path: Path) -> bool:
 
 
 def _located(path: Path) -> Path:
+    """Return the path, or the shipped recipe of that name if there is no such file."""
     return _SHIPPED / path if not path.exists() and (_SHIPPED / path).is_file() else path
 
 
-def read_settings[SettingsT: BaseModel](
-    path: Path, model: type[SettingsT], key: str = ""
-) -> SettingsT:
-    """Read settings from a YAML file. With ``key``, the whole file is the value of that one setting."""
+def read_settings[SettingsT: BaseModel](path: Path, model: type[SettingsT]) -> SettingsT:
     try:
-        content = read_yaml(path)
-        return settings_from({key: content} if key else content, model)
+        return settings_from(read_yaml(path), model)
     except (OSError, ValueError, ConfigError) as error:
         raise ConfigError(
             "cannot read {file}: {why}; correct it, or name another YAML file",

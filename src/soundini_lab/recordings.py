@@ -1,4 +1,7 @@
-"""Find the classes of labelled recordings, whose labels can be wrong or incomplete."""
+"""Correct and complete the labels of the recordings in our data folder, for training and testing the sound classifier.
+
+The labels were derived from file names, so some are wrong, and many recordings hold a second sound.
+"""
 
 import re
 from collections.abc import Mapping
@@ -60,8 +63,8 @@ def sound_classes(row: Mapping[str, str]) -> tuple[str, ...]:
         if row["path"].startswith(beginning):
             return (corrected,)
     others = _SECOND_CLASSES.get(label, {}).items()
-    seconds = [second for second, pattern in others if re.search(pattern, name)]
-    return (SOUND_CLASS[label], *seconds[:1])
+    second_classes = [second for second, pattern in others if re.search(pattern, name)]
+    return (SOUND_CLASS[label], *second_classes[:1])
 
 
 def rains_throughout(power: np.ndarray) -> bool:

@@ -1,4 +1,8 @@
-"""Train the scene parser on photographs with label maps."""
+"""Train the scene parser, which gives each pixel of a frame a *part*, such as sky, ground or person.
+
+It learns from photographs with label maps. A *figure* is a person, an animal or a vehicle. When a trained parser is fine-tuned,
+a frozen copy of it is the *teacher* for pixels without a label.
+"""
 
 from collections.abc import Iterable, Iterator
 from copy import deepcopy
@@ -19,10 +23,10 @@ from soundini.models.perceptual import (
     EfficientNetFeatures,
     imagenet_classifier,
 )
-from soundini.models.state_files import load_weights, naming, read_state
+from soundini.models.state_files import load_weights, naming, read_state, seeded
 from soundini.scene.parser import WEIGHTS_FILE
 from soundini.scene.parts import FOREGROUND, PARTS
-from soundini_lab.loop import Trainer, TrainEvent, adamw, lr_factor
+from soundini_lab.loop import Trainer, TrainStep, lr_factor, parameter_groups, write_half
 from soundini_lab.recipes import SceneRecipe
 
 UNKNOWN = 255
@@ -43,8 +47,8 @@ _OUTLINE_WEIGHT = 5.0
 """Additional weight of pixels near the outline of a figure."""
 _CROP_SIDE = (0.52, 1.25)
 """Range of the side of a crop, as a share of the photograph's shorter side."""
-_GAP = 7
-"""Width, in cells of the output, below which a strip without labels is not left to the teacher: it is an unsure outline."""
+_OUTLINE_CELLS = 7
+"""Width, in cells of the output, below which a strip without labels counts as an uncertain outline, and is not taught."""
 _MIN_FIGURE_PIXELS = 4000
 _PASTED_SIDE = (0.15, 0.7)
 """Range of the longer side of a pasted figure, as a share of the crop's."""
@@ -53,7 +57,7 @@ _PASTED_SIDE = (0.15, 0.7)
 class SceneNetwork(nn.Module):
     """The network of :class:`soundini.scene.parser.SceneParser`, for training.
 
-    The decoder adds up features of strides 32 to 4, from coarse to fine. The mean of the coarsest features over the picture gives
+    The decoder adds up features of strides 32 to 4, from coarse to fine. The mean of the coarsest features over the image gives
     each pixel the context of the scene. A narrow last stage corrects the outlines at stride 2.
     """
 
@@ -73,24 +77,22 @@ class SceneNetwork(nn.Module):
         """Load the weights in a folder with ``scene.safetensors``. If they lack the last stage, it corrects nothing."""
         path = folder / WEIGHTS_FILE
         state = {name: value.float() for name, value in read_state(path).items()}
-        network = _random_network(seed=0)
+        with seeded(0):
+            network = cls(len(PARTS))
         with naming(path):
             state = network.outline.state_dict(prefix="outline.") | state
             load_weights(network, state, "this version's scene parser")
         return network
 
     def forward(self, frames: Tensor) -> Tensor:
-        """Compute the logits.
-
-        Shape:
-            - input: ``[B, 3, H, W]`` in [-1, 1], sides divisible by 32
-            - output: ``[B, parts, H/2, W/2]``
-        """
+        """Compute logits ``[B, parts, H/2, W/2]`` of frames ``[B, 3, H, W]`` in [-1, 1], whose sides are multiples of 32."""
         return self.decode(self.early(frames))
 
     def early(self, frames: Tensor) -> list[Tensor]:
         """Return the features at strides 2, 4 and 8, which training does not change."""
-        x = _run([self.backbone.conv_stem, self.backbone.bn1, nn.ReLU6(inplace=True)], frames)
+        x = _run_folded(
+            [self.backbone.conv_stem, self.backbone.bn1, nn.ReLU6(inplace=True)], frames
+        )
         return _stage_outputs(list(self.backbone.blocks)[:_FROZEN_STAGES], x)
 
     def decode(self, early: list[Tensor]) -> Tensor:
@@ -101,8 +103,8 @@ class SceneNetwork(nn.Module):
         finest, *features = *early, middle
         x = self.top(deepest) + self.context(deepest.mean((2, 3), keepdim=True))
         for level in reversed(range(len(features))):
-            x = self.mixes[level](_doubled(x) + self.skips[level](features[level]))
-        return _doubled(self.last(x)) + self.outline(x, finest)
+            x = self.mixes[level](_upsampled(x) + self.skips[level](features[level]))
+        return _upsampled(self.last(x)) + self.outline(x, finest)
 
 
 class _Outline(nn.Module):
@@ -118,18 +120,11 @@ class _Outline(nn.Module):
             nn.init.zeros_(weights)
 
     def forward(self, decoded: Tensor, finest: Tensor) -> Tensor:
-        return self.last(self.mix(_doubled(self.narrow(decoded)) + self.skip(finest)))
+        return self.last(self.mix(_upsampled(self.narrow(decoded)) + self.skip(finest)))
 
 
-def _doubled(x: Tensor) -> Tensor:
+def _upsampled(x: Tensor) -> Tensor:
     return F.interpolate(x, scale_factor=2.0, mode="bilinear", align_corners=False)
-
-
-def _random_network(seed: int) -> SceneNetwork:
-    """Create a network, and leave the global random state unchanged."""
-    with torch.random.fork_rng(devices=[]):
-        torch.manual_seed(seed)
-        return SceneNetwork(len(PARTS))
 
 
 def _separable(width: int, side: int) -> nn.Module:
@@ -138,27 +133,30 @@ def _separable(width: int, side: int) -> nn.Module:
 
 
 class _Normed(nn.Sequential):
+    """A convolution, batch norm and ReLU."""
+
     def __init__(self, convolution: nn.Conv2d) -> None:
         super().__init__(
             convolution, nn.BatchNorm2d(convolution.out_channels), nn.ReLU(inplace=True)
         )
 
     def forward(self, x: Tensor) -> Tensor:
-        return super().forward(x) if self.training else _run(self, x)
+        return super().forward(x) if self.training else _run_folded(self, x)
 
 
 def _stage_outputs(stages: Iterable[nn.Module], x: Tensor) -> list[Tensor]:
+    """Run stages of the backbone by :func:`_run_folded`, and return the output of each."""
     outputs = []
     for stage in stages:
         first, *residual = stage.children()
-        x = _run(first.children(), x)
+        x = _run_folded(first.children(), x)
         for block in residual:
-            x = x + _run(block.children(), x)
+            x = x + _run_folded(block.children(), x)
         outputs.append(x)
     return outputs
 
 
-def _run(layers: Iterable[nn.Module], x: Tensor) -> Tensor:
+def _run_folded(layers: Iterable[nn.Module], x: Tensor) -> Tensor:
     """Apply layers, and fold into each convolution the frozen batch norm after it. This saves a fifth of a step on a CPU."""
     remaining = iter(layers)
     for layer in remaining:
@@ -185,11 +183,11 @@ class LabelledScenes:
     def __init__(self, folder: Path) -> None:
         self._scenes: list[tuple[np.ndarray, np.ndarray]] = []
         for path in sorted(folder.rglob(f"*{_LABELS_SUFFIX}")):
-            picture = cv2.imread(str(path).removesuffix(_LABELS_SUFFIX) + ".jpg")
+            image = cv2.imread(str(path).removesuffix(_LABELS_SUFFIX) + ".jpg")
             labels = cv2.imread(str(path), cv2.IMREAD_GRAYSCALE)
-            if picture is None or labels is None or picture.shape[:2] != labels.shape:
+            if image is None or labels is None or image.shape[:2] != labels.shape:
                 raise MediaError("{file} needs a photograph of the same name and size", file=path)
-            self._scenes.append((cv2.cvtColor(picture, cv2.COLOR_BGR2RGB), labels))
+            self._scenes.append((cv2.cvtColor(image, cv2.COLOR_BGR2RGB), labels))
         if not self._scenes:
             raise MediaError(
                 "{folder} has no NAME.jpg with a NAME_labels.png next to it", folder=folder
@@ -208,7 +206,7 @@ class LabelledScenes:
             pasted: mean number of figures from other photographs in a crop.
 
         Returns:
-            Pictures ``[B, 3, S, S]`` in [-1, 1], and labels ``[B, S, S]``.
+            Images ``[B, 3, S, S]`` in [-1, 1], and labels ``[B, S, S]``.
         """
         chosen = (self._scenes[rng.integers(len(self._scenes))] for _ in range(count))
         crops = [_crop(*scene, size, rng) for scene in chosen]
@@ -216,12 +214,12 @@ class LabelledScenes:
             for crop in crops:
                 for number in rng.integers(len(self._figures), size=rng.poisson(pasted)):
                     _paste(self._figures[number], *crop, rng)
-        pictures = np.stack([_relit(_blurred(picture, rng), rng) for picture, _ in crops])
+        images = np.stack([_vary_light(_vary_blur(image, rng), rng) for image, _ in crops])
         labels = np.stack([labels for _, labels in crops])
-        return torch.from_numpy(pictures).movedim(-1, 1) * 2 - 1, torch.from_numpy(labels).long()
+        return torch.from_numpy(images).movedim(-1, 1) * 2 - 1, torch.from_numpy(labels).long()
 
 
-def _whole_figures(picture: np.ndarray, labels: np.ndarray) -> Iterator[np.ndarray]:
+def _whole_figures(image: np.ndarray, labels: np.ndarray) -> Iterator[np.ndarray]:
     """Cut out the large people, animals and vehicles that do not touch the border.
 
     Yields:
@@ -233,11 +231,11 @@ def _whole_figures(picture: np.ndarray, labels: np.ndarray) -> Iterator[np.ndarr
     for number, (left, top, width, height, area) in enumerate(boxes[1:], 1):
         if area >= _MIN_FIGURE_PIXELS and number not in cut_off:
             box = np.s_[top : top + height, left : left + width]
-            yield np.dstack([picture[box], np.where(numbers[box] == number, labels[box], UNKNOWN)])
+            yield np.dstack([image[box], np.where(numbers[box] == number, labels[box], UNKNOWN)])
 
 
 def _paste(
-    figure: np.ndarray, picture: np.ndarray, labels: np.ndarray, rng: np.random.Generator
+    figure: np.ndarray, image: np.ndarray, labels: np.ndarray, rng: np.random.Generator
 ) -> None:
     """Paste a figure into a square crop, in place (Ghiasi et al., CVPR 2021)."""
     side = len(labels)
@@ -250,12 +248,12 @@ def _paste(
     top = rng.integers((side - height) // 3, side - height)
     left = rng.integers(side - width)
     box = np.s_[top : top + height, left : left + width]
-    picture[box] += rgba[..., 3:] * (rgba[..., :3] - picture[box])
+    image[box] += rgba[..., 3:] * (rgba[..., :3] - image[box])
     labels[box] = np.where(parts == UNKNOWN, labels[box], parts)
 
 
 def _crop(
-    picture: np.ndarray, labels: np.ndarray, size: int, rng: np.random.Generator
+    image: np.ndarray, labels: np.ndarray, size: int, rng: np.random.Generator
 ) -> tuple[np.ndarray, np.ndarray]:
     """Crop a random square, slightly rotated and stretched.
 
@@ -273,7 +271,7 @@ def _crop(
     linear = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
     crop, crop_labels = (
         cv2.warpAffine(image, affine, (size, size), flags=flags, borderMode=cv2.BORDER_REFLECT)
-        for image, flags in ((picture, linear), (labels, nearest))
+        for image, flags in ((image, linear), (labels, nearest))
     )
     rows = np.tensordot(affine[1, 1::-1], np.indices((size, size)), 1) + affine[1, 2]
     beyond = (rows < -0.5) | (rows > len(labels) - 0.5)
@@ -281,59 +279,51 @@ def _crop(
     return crop.astype(np.float32) / 255, crop_labels
 
 
-def _blurred(picture: np.ndarray, rng: np.random.Generator) -> np.ndarray:
-    """Defocus one picture in eight, and add motion blur to another."""
+def _vary_blur(image: np.ndarray, rng: np.random.Generator) -> np.ndarray:
+    """Defocus one image in eight, and add motion blur to another."""
     kind = rng.integers(8)
     if kind == 0:
-        return cv2.GaussianBlur(picture, (0, 0), rng.uniform(0.5, 2))
+        return cv2.GaussianBlur(image, (0, 0), rng.uniform(0.5, 2))
     if kind == 1:
         length = int(rng.integers(3, 12))
         line = np.zeros((length, length), np.float32)
         line[length // 2] = 1
         rotation = cv2.getRotationMatrix2D((length // 2, length // 2), rng.uniform(0, 180), 1)
         line = cv2.warpAffine(line, rotation, (length, length))
-        return cv2.filter2D(picture, -1, line / line.sum())
-    return picture
+        return cv2.filter2D(image, -1, line / line.sum())
+    return image
 
 
-def _relit(picture: np.ndarray, rng: np.random.Generator) -> np.ndarray:
-    """Vary light and saturation. Some pictures get dark or noisy."""
+def _vary_light(image: np.ndarray, rng: np.random.Generator) -> np.ndarray:
+    """Vary light and saturation. Some images get dark or noisy."""
     saturation = rng.choice((1, 1, 1, rng.uniform(0, 1.3)))
     gains = rng.uniform(0.85, 1.15, 3)
     if rng.random() < 0.15:
         gains *= rng.uniform(0.1, 0.6) * np.array((0.85, 0.95, 1.1))
-    picture = cv2.transform(picture, saturation * np.eye(3) + (1 - saturation) / 3).clip(0, 1)
-    picture = cv2.transform(cv2.pow(picture, rng.uniform(0.7, 1.4)), np.diag(gains))
+    image = cv2.transform(image, saturation * np.eye(3) + (1 - saturation) / 3).clip(0, 1)
+    image = cv2.transform(cv2.pow(image, rng.uniform(0.7, 1.4)), np.diag(gains))
     if rng.random() < 0.2:
-        picture += rng.uniform(0.01, 0.05) * rng.standard_normal(picture.shape, np.float32)
-    return picture.clip(0, 1)
+        image += rng.uniform(0.01, 0.05) * rng.standard_normal(image.shape, np.float32)
+    return image.clip(0, 1)
 
 
-def begin_parser(seed: int) -> SceneNetwork:
-    """Create a network on a backbone with ImageNet weights.
+def make_parser(
+    data: Path, start: Path | None, recipe: SceneRecipe, run: Path, output: Path
+) -> Iterator[TrainStep]:
+    """Train a scene parser on a folder of photographs, and write it to a folder.
 
-    The other weights are random and depend on the seed.
-    """
-    network = _random_network(seed)
-    network.backbone.load_state_dict(imagenet_classifier().state_dict(), strict=False)
-    return network
-
-
-def train_parser(
-    network: SceneNetwork,
-    scenes: LabelledScenes,
-    recipe: SceneRecipe,
-    folder: Path,
-    *,
-    is_trained: bool = False,
-) -> Iterator[TrainEvent]:
-    """Train a scene parser and yield every step.
-
-    A run resumes from ``folder``. The backbone's batch norms keep their statistics from ImageNet.
+    The backbone's batch norms keep their statistics from ImageNet.
 
     Args:
-        is_trained: the network is a parser already. It keeps all its statistics, and teaches what the labels leave open.
+        start: folder of a parser to fine-tune, which keeps all its statistics; or None for a backbone from ImageNet.
     """
+    scenes = LabelledScenes(data)
+    if is_trained := start is not None:
+        network = SceneNetwork.load(start)
+    else:
+        with seeded(recipe.seed):
+            network = SceneNetwork(len(PARTS))
+        network.backbone.load_state_dict(imagenet_classifier().state_dict(), strict=False)
     network.train(not is_trained).to(memory_format=torch.channels_last)  # pyright: ignore[reportCallIssue]
     backbone = network.backbone.eval()
     backbone.conv_stem.requires_grad_(False)
@@ -349,34 +339,31 @@ def train_parser(
                 norm.requires_grad_(False)
     decoder = [part for part in network.children() if part is not backbone]
     rates = [(backbone, recipe.lr * recipe.backbone_lr), *((part, recipe.lr) for part in decoder)]
-    trainer = Trainer(network, adamw(rates), recipe, folder, recipe.steps)
-    for step in range(trainer.done, recipe.steps):
+    optimizer = torch.optim.AdamW(parameter_groups(rates), weight_decay=0.05)
+    trainer = Trainer(network, optimizer, recipe, run, recipe.steps)
+    for step in trainer.steps:
         rng = np.random.default_rng((recipe.seed, step))
-        pictures, labels = scenes.crops(recipe.batch, recipe.size, rng, recipe.pasted)
-        early = network.early(pictures)
+        images, labels = scenes.crops(recipe.batch, recipe.size, rng, recipe.pasted)
+        early = network.early(images)
         logits = network.decode(early)
         # The losses are fastest with the channels first, and the network with them last.
         logits.register_hook(lambda grad: grad.contiguous(memory_format=torch.channels_last))
         logits = logits.contiguous()
         cells = labels[:, 1::2, 1::2]
-        named = cells < len(PARTS)
-        loss = (
-            _matte_loss(logits, labels)
-            + F.cross_entropy(
-                logits,
-                cells.where(named, UNKNOWN),
-                ignore_index=UNKNOWN,
-                reduction="none",
-                label_smoothing=0.02,
-            ).mean()
+        has_part = cells < len(PARTS)
+        parts = cells.where(has_part, UNKNOWN)
+        errors = F.cross_entropy(
+            logits, parts, ignore_index=UNKNOWN, reduction="none", label_smoothing=0.02
         )
+        loss = _matte_loss(logits, labels) + errors.mean()
         if teacher:
             loss = loss + _forgetting(logits, teacher.decode(early).contiguous(), cells)
         right = logits.detach().max(1).indices == cells
-        accuracy = right.sum() / named.sum().clamp(min=1)
+        accuracy = right.sum() / has_part.sum().clamp(min=1)
         factor = lr_factor(step, recipe.steps, warmup=recipe.warmup, decay=1.0)
-        yield from trainer.learn(step, loss, factor, {"right": accuracy})
+        yield trainer.learn(step, loss, factor, {"right": accuracy})
     trainer.finish()
+    write_half(network.state_dict(), output / WEIGHTS_FILE)
 
 
 def _forgetting(logits: Tensor, taught: Tensor, cells: Tensor) -> Tensor:
@@ -388,7 +375,7 @@ def _forgetting(logits: Tensor, taught: Tensor, cells: Tensor) -> Tensor:
         ``logits`` and ``taught``: ``[B, parts, h, w]``; ``cells``: their labels, ``[B, h, w]``.
     """
     empty = cells == NO_FIGURE
-    unknown = _local_mean((cells != UNKNOWN).float(), _GAP) == 0
+    unknown = _local_mean((cells != UNKNOWN).float(), _OUTLINE_CELLS) == 0
     taught = taught.clone()
     taught[:, _FIGURE_PARTS] -= 20 * empty[:, None]
     divergence = F.kl_div(

@@ -1,4 +1,4 @@
-"""Train the slim prior on random crops of photographs (arXiv 2304.12526)."""
+"""Train the slim prior, the small diffusion model of the default edit, on random crops of photographs (arXiv 2304.12526)."""
 
 import json
 from collections.abc import Iterator
@@ -13,65 +13,81 @@ from torch import Tensor
 from soundini.base.files import write_whole
 from soundini.errors import ConfigError, MediaError
 from soundini.method.schedule import NoiseSchedule
-from soundini.models.config import PACK_FILE
+from soundini.models.arithmetic import pick_dtype
+from soundini.models.config import PACK_FILE, slim_folder
 from soundini.models.hub import SLIM_UNET
 from soundini.models.priors.adm import WEIGHTS_FILE
 from soundini.models.priors.slim import SlimDenoiser, SlimUNet
-from soundini.models.state_files import loading, read_state
-from soundini_lab.loop import Trainer, TrainEvent, Workers, lr_factor, write_half
+from soundini.models.state_files import loading, read_state, seeded
+from soundini.models.store import SMALL_PACK
+from soundini_lab.loop import Trainer, TrainStep, Workers, lr_factor, write_half
 from soundini_lab.muon import Muon
 from soundini_lab.photographs import LabelledImages
 from soundini_lab.recipes import SlimRecipe
 
 _MAX_SIGMA = 5.0
 """Ratio of noise to signal beyond which the error of a denoiser hardly grows."""
-_BLOTCH = 8
+_BLOTCH_SIDE = 8
 """Side in pixels over which errors are averaged to find blotches of colour."""
 
 
 class Examples(NamedTuple):
-    """Noisy pictures ``[B, 3, H, W]``, their timesteps ``[B]``, and the clean pictures to predict."""
+    """Noisy images ``[B, 3, H, W]``, their timesteps ``[B]``, and the clean images to predict."""
 
     noisy: Tensor
     t: Tensor
     clean: Tensor
 
 
-def new_slim_prior(recipe: SlimRecipe, dtype: torch.dtype | None = None) -> SlimDenoiser:
-    with torch.random.fork_rng(devices=[]):
-        torch.manual_seed(recipe.seed)
+def make_prior(
+    data: Path, start: str | None, recipe: SlimRecipe, run: Path, output: Path
+) -> Iterator[TrainStep]:
+    """Train a prior on a data folder, and write it to a folder for ``--prior``.
+
+    Args:
+        start: such a folder or ``paper-small``, whose weights are trained further; or None for random weights.
+    """
+    if (output / "unet").is_dir():  # which would be loaded in place of the new prior
+        raise ConfigError("{folder} already has a U-Net; choose another folder", folder=output)
+    prior = new_slim_prior(recipe)
+    if start is not None:
+        folder = slim_folder() if start == SMALL_PACK else Path(start)
+        with loading("a slim prior", folder, "name one with the recipe's widths and depths"):
+            prior.unet.load_state_dict(read_state(folder / WEIGHTS_FILE))
+    images, workers = LabelledImages(data, recipe.evenness), Workers.join()
+    yield from train_slim_prior(prior, images, recipe, run, workers)
+    if workers.first:
+        write_half(prior.unet.state_dict(), output / WEIGHTS_FILE)
+        config = {"_class_name": SLIM_UNET, "widths": recipe.widths, "depths": recipe.depths}
+        write_whole(output / "config.json", json.dumps(config) + "\n")
+        if not (output / PACK_FILE).exists():
+            write_whole(output / PACK_FILE, "{}\n")
+    workers.leave()
+
+
+def new_slim_prior(recipe: SlimRecipe) -> SlimDenoiser:
+    dtype = pick_dtype(recipe.dtype, torch.device("cpu"))
+    with seeded(recipe.seed):
         return SlimDenoiser(SlimUNet(recipe.widths, recipe.depths), dtype)
 
 
-def take_weights(prior: SlimDenoiser, folder: Path) -> None:
-    """Give a prior the weights in a folder that :func:`write_slim_prior` wrote."""
-    with loading("a slim prior", folder, "name one with the recipe's widths and depths"):
-        prior.unet.load_state_dict(read_state(folder / WEIGHTS_FILE))
-
-
 def train_slim_prior(
-    prior: SlimDenoiser,
-    images: LabelledImages,
-    recipe: SlimRecipe,
-    folder: Path,
-    workers: Workers = Workers(),  # noqa: B008 -- frozen
-) -> Iterator[TrainEvent]:
-    """Train a prior, and yield after every step. A run resumes exactly from ``folder``."""
-    if not images.has(*recipe.weights):
+    prior: SlimDenoiser, images: LabelledImages, recipe: SlimRecipe, run: Path, workers: Workers
+) -> Iterator[TrainStep]:
+    if images.by_label.keys().isdisjoint(recipe.weights):
         raise MediaError(
             "no training picture has a label that weights names; name your labels there"
         )
     prior.train().requires_grad_(True)
-    optimizer = Muon([(prior, recipe.lr)], beta2=0.99)
-    trainer = Trainer(prior, optimizer, recipe, folder, recipe.steps, workers)
-    for step in range(trainer.done, recipe.steps):
+    trainer = Trainer(prior, Muon(prior, recipe.lr), recipe, run, recipe.steps, workers)
+    for step in trainer.steps:
         rng = np.random.default_rng((recipe.seed, step))
         count, size = pick_crops(recipe, step, rng, workers.count)
         patches = [images.patch(recipe.weights, size, rng) for _ in range(count)]
         batch = with_noise(prior.schedule, patches, rng)
         loss = slim_loss(prior, Examples(*map(workers.part, batch)), recipe.blotches)
         factor = lr_factor(step, recipe.steps, warmup=recipe.warmup, decay=recipe.decay)
-        yield from trainer.learn(step, loss, factor)
+        yield trainer.learn(step, loss, factor)
     trainer.finish()
 
 
@@ -91,7 +107,7 @@ def pick_crops(
 
 
 def slim_loss(prior: SlimDenoiser, batch: Examples, blotches: float) -> Tensor:
-    """Compute the squared error of the clean picture, weighted so that all noise levels count about equally.
+    """Compute the squared error of the clean image, weighted so that all noise levels count about equally.
 
     Args:
         blotches: further weight of broad errors of colour, which are small in numbers but plain to see.
@@ -99,24 +115,9 @@ def slim_loss(prior: SlimDenoiser, batch: Examples, blotches: float) -> Tensor:
     signal, noise = _amplitudes(prior.schedule, batch.t)
     error = signal * batch.noisy - noise * prior.output(batch.noisy, batch.t) - batch.clean
     error = error / (noise / signal).clamp(max=_MAX_SIGMA) ** 0.45
-    broad = F.avg_pool2d(error, _BLOTCH)
+    broad = F.avg_pool2d(error, _BLOTCH_SIDE)
     colour = broad - 0.8 * broad.mean(1, keepdim=True)
     return error.square().mean() + blotches * colour.square().mean()
-
-
-def check_output(output: Path) -> None:
-    """Refuse the folder of a pack, whose U-Net would be loaded in place of the new prior."""
-    if (output / "unet").is_dir():
-        raise ConfigError("{folder} already has a U-Net; choose another folder", folder=output)
-
-
-def write_slim_prior(prior: SlimDenoiser, recipe: SlimRecipe, output: Path) -> None:
-    """Write a folder for ``--prior``."""
-    write_half(prior.unet.state_dict(), output / WEIGHTS_FILE)
-    config = {"_class_name": SLIM_UNET, "widths": recipe.widths, "depths": recipe.depths}
-    write_whole(output / "config.json", json.dumps(config) + "\n")
-    if not (output / PACK_FILE).exists():
-        write_whole(output / PACK_FILE, "{}\n")
 
 
 def with_noise(
@@ -133,5 +134,6 @@ def with_noise(
 
 
 def _amplitudes(schedule: NoiseSchedule, t: Tensor) -> tuple[Tensor, Tensor]:
+    """Return the factors on the clean image and on the noise at some timesteps."""
     abar = schedule.alphas_cumprod[t].view(-1, 1, 1, 1)
     return abar.sqrt().float(), (1 - abar).sqrt().float()

@@ -1,40 +1,48 @@
-"""Train the paper's sound encoder on VGG-Sound. It is a Swin transformer with embeddings in the space of CLIP."""
+"""Train the paper's sound encoder, a Swin transformer with embeddings in the space of CLIP, on the data set VGG-Sound.
+
+The *targets* of a clip are CLIP's embeddings of its middle frame and of its label. The embedding of its sound is pulled
+towards both.
+"""
 
 import csv
-import hashlib
-import json
 import math
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Generator, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
+from itertools import batched
 from pathlib import Path
 
 import numpy as np
 import torch
 import torch.nn.functional as F
-from safetensors import SafetensorError, safe_open
 from torch import Tensor
 from torch.utils.data import DataLoader, Dataset
 from torchvision.transforms.v2 import InterpolationMode
 from torchvision.transforms.v2.functional import center_crop, resize
 
-from soundini.base.settings_files import check_quotes
 from soundini.errors import MediaError
 from soundini.events import PicturesSeen
 from soundini.media.photograph import open_pictures
 from soundini.media.sound import load_sound, require_audible, resample
+from soundini.models.checkpoints.files import NOTE
+from soundini.models.compute import multiplies_bfloat16, pick_device
 from soundini.models.joint.paper import ClipTowers, SwinSoundEncoder
 from soundini.models.joint.spectrogram import PAPER_MEL, WINDOW_COLUMNS, decibel_image, mel_power
-from soundini_lab.loop import Trainer, TrainEvent, Workers, write_tensors
+from soundini.models.state_files import read_state, seeded
+from soundini.models.store import weights_hash
+from soundini_lab.data import csv_lines, describe_skipped
+from soundini_lab.loop import Trainer, TrainEvent, Workers, cached_tensor, write_tensors
 from soundini_lab.recipes import SoundEncoderRecipe
 
 VIDEO_SUFFIXES = (".mp4", ".mkv", ".webm")
 SOUND_SUFFIXES = (".wav", ".flac", ".m4a", ".opus", ".ogg", ".mp3")
+CLIP_BATCH = 64
+"""Images or texts that CLIP embeds together."""
 
 
 @dataclass(frozen=True)
 class VggSoundClip:
-    """A clip of VGG-Sound. :func:`find_files` sets its files."""
+    """A clip of VGG-Sound. :func:`find_clips` sets its files."""
 
     youtube_id: str
     start: int
@@ -56,10 +64,8 @@ def read_manifest(path: Path) -> list[VggSoundClip]:
     Its columns are the YouTube id, the start in seconds, the label, and ``train`` or ``test``.
     """
     try:
-        with path.open(newline="", encoding="utf-8") as file:
-            check_quotes(file.read())
-            file.seek(0)
-            clips = [_clip(path, n, row) for n, row in enumerate(csv.reader(file), 1) if row]
+        rows = enumerate(csv.reader(csv_lines(path)), 1)
+        clips = [_parse_row(path, number, row) for number, row in rows if row]
     except (OSError, ValueError, csv.Error) as error:
         reason = getattr(error, "strerror", None) or error
         raise MediaError(
@@ -71,7 +77,7 @@ def read_manifest(path: Path) -> list[VggSoundClip]:
     return training_clips
 
 
-def _clip(path: Path, number: int, row: list[str]) -> VggSoundClip | None:
+def _parse_row(path: Path, number: int, row: list[str]) -> VggSoundClip | None:
     """Parse a row, or return None for a test clip."""
     try:
         youtube_id, start, label, split = (cell.strip() for cell in row)
@@ -89,14 +95,12 @@ def _clip(path: Path, number: int, row: list[str]) -> VggSoundClip | None:
     )
 
 
-def find_files(
-    clips: Iterable[VggSoundClip], folder: Path
-) -> tuple[list[VggSoundClip], list[VggSoundClip]]:
-    """Find the files of clips in a folder and its subfolders.
+def find_clips(manifest: Path, folder: Path) -> list[VggSoundClip]:
+    """Read the training clips of a manifest, sorted by name, and find their files in a folder and its subfolders.
 
-    Returns:
-        The clips with files, and the clips without a video, both sorted by name.
+    A clip without a video keeps its empty paths.
     """
+    clips = sorted(read_manifest(manifest), key=lambda clip: clip.stem)
     if not folder.is_dir():
         raise MediaError(
             "there is no folder {folder}; name the one that holds the clips", folder=folder
@@ -104,143 +108,72 @@ def find_files(
     names: dict[str, dict[str, Path]] = {}
     for path in sorted(folder.rglob("*")):
         names.setdefault(path.stem, {})[path.suffix.lower()] = path
-    complete = []
-    missing = []
-    for clip in sorted(clips, key=lambda c: c.stem):
+    for number, clip in enumerate(clips):
         files = names.get(clip.stem, {})
         video, sound = (
-            next((files[s] for s in suffixes if s in files), None)
+            next((files[suffix] for suffix in suffixes if suffix in files), None)
             for suffixes in (VIDEO_SUFFIXES, SOUND_SUFFIXES)
         )
-        if video is None:
-            missing.append(clip)
-        else:
-            complete.append(replace(clip, video=video, sound=sound or video))
-    return complete, missing
-
-
-BLOCK = 256
-"""Number of clips in a file of the cache. An interruption loses the results for one file at most."""
-
-BATCH = 64
-"""Number of pictures that CLIP embeds together."""
+        if video is not None:
+            clips[number] = replace(clip, video=video, sound=sound or video)
+    return clips
 
 
 @dataclass(frozen=True)
 class ClipTargets:
-    """Usable clips, with CLIP's embeddings of their pictures and labels, ``[len(clips), D]`` of unit length."""
+    """Usable clips, with CLIP's embeddings of their middle frames and labels, ``[len(clips), D]`` of unit length."""
 
     clips: Sequence[VggSoundClip]
     image: Tensor
     text: Tensor
-    damaged: Mapping[str, str]
-    """Errors of unusable clips, by name."""
 
 
-class ClipTargetCache:
-    """A cache of CLIP's embeddings of middle frames and labels, in a folder of safetensors files.
+def embed_targets(
+    clips: Sequence[VggSoundClip], towers: ClipTowers, cache: Path, workers: Workers, threads: int
+) -> Generator[TrainEvent, None, ClipTargets]:
+    """Embed the clips that have a video and an audible sound, and say which do not.
 
-    The key is a hash of CLIP's weights, the clip's row in the list, and the sizes of its files. If any of these changes, the
-    embeddings are computed again. The cache also stores which clips are damaged. Several data sets can share the folder.
+    The embedding of a frame is cached by the name and the sizes of the clip's files. The processes share that work.
     """
+    missing = [clip.stem for clip in clips if clip.video == Path()]
+    clips = [clip for clip in clips if clip.video != Path()]
+    damaged: dict[str, str] = {}
 
-    def __init__(self, folder: Path, towers: ClipTowers, sha256: str) -> None:
-        self.folder = folder / sha256[:16]
-        self.towers = towers
-        self.sha256 = sha256
+    def embed_frame(clip: VggSoundClip) -> Tensor:
+        require_audible(load_sound(clip.sound), clip.sound)
+        image = clip_image(middle_frame(clip.video), towers.image_size)
+        return towers.embed_images(image[None].to(towers.device))[0].cpu()
 
-    def key(self, clip: VggSoundClip) -> str:
-        sizes = [path.stat().st_size for path in (clip.video, clip.sound)]
-        parts = [self.sha256, clip.youtube_id, clip.start, clip.label, clip.sound.name, *sizes]
-        return hashlib.sha256(json.dumps(parts).encode()).hexdigest()[:32]
-
-    def fill(
-        self,
-        clips: Sequence[VggSoundClip],
-        workers: Workers = Workers(),  # noqa: B008 -- frozen
-        *,
-        threads: int = 1,
-    ) -> Iterator[PicturesSeen]:
-        """Compute missing embeddings in blocks.
-
-        Each block is written atomically. Events count this process's share of the clips. All processes wait until the last one
-        has finished.
-        """
-        embeds, errors = self._stored()
-        clip_of = {self.key(clip): clip for clip in clips}
-        missing = [key for key in clip_of if key not in embeds and key not in errors]
-        own_keys = missing[workers.rank :: workers.count]
-        with ThreadPoolExecutor(max(threads, 1)) as pool:
-            for start in range(0, len(own_keys), BLOCK):
-                keys = own_keys[start : start + BLOCK]
-                pictures: dict[str, Tensor] = {}
-                damaged: dict[str, str] = {}
-                loaded = pool.map(self._picture, [clip_of[key] for key in keys])
-                for number, (key, picture) in enumerate(zip(keys, loaded, strict=True), start + 1):
-                    if isinstance(picture, MediaError):
-                        damaged[key] = str(picture)
-                    else:
-                        pictures[key] = picture
-                    yield PicturesSeen(number, len(own_keys))
-                embedded = self._embed(pictures.values(), [clip_of[key].label for key in pictures])
-                notes = {"keys": json.dumps([*pictures]), "damaged": json.dumps(damaged)}
-                write_tensors({"embeds": embedded}, self.folder / f"{keys[0]}.safetensors", notes)
-        workers.wait()
-
-    def read(self, clips: Sequence[VggSoundClip]) -> ClipTargets:
-        embeds, errors = self._stored()
-        keys = [(clip, self.key(clip)) for clip in clips]
-        usable = [(clip, embeds[key]) for clip, key in keys if key in embeds]
-        damaged = {clip.stem: errors[key] for clip, key in keys if key in errors}
-        if not usable:
-            first = next(iter(damaged.values()), "no clip has been processed")
-            raise MediaError(
-                "none of {count} clips can be used; the first: {first}",
-                count=len(keys),
-                first=first,
-            )
-        image, text = torch.stack([pair for _, pair in usable]).unbind(1)
-        return ClipTargets([clip for clip, _ in usable], image, text, damaged)
-
-    def _picture(self, clip: VggSoundClip) -> Tensor | MediaError:
-        """Load the picture of a clip, or return why it is unusable."""
+    def cached(clip: VggSoundClip) -> Tensor | None:
+        name = f"{clip.stem}-{clip.video.stat().st_size}-{clip.sound.stat().st_size}.safetensors"
         try:
-            require_audible(load_sound(clip.sound), clip.sound)
-            return clip_image(middle_frame(clip.video), self.towers.image_size)
+            return cached_tensor(cache / name, lambda: embed_frame(clip))
         except MediaError as error:
-            return error
+            damaged[clip.stem] = str(error)
+            return None
 
-    @torch.no_grad()
-    def _embed(self, pictures: Collection[Tensor], labels: Sequence[str]) -> Tensor:
-        """Embed pictures and labels by CLIP, as ``[N, 2, D]``."""
-        towers = self.towers
-        if not pictures:
-            return torch.empty(0, 2, towers.dim)
-        batches = torch.stack(list(pictures)).split(BATCH)
-        image = torch.cat([towers.embed_images(x.to(towers.device)) for x in batches])
-        names = sorted(set(labels))
-        text = dict(zip(names, towers.embed_text(names), strict=True))
-        return torch.stack([image, torch.stack([text[label] for label in labels])], 1).cpu()
+    share = clips[workers.rank :: workers.count]
+    with ThreadPoolExecutor(threads) as pool:
+        for done, _ in enumerate(pool.map(cached, share, buffersize=2 * threads), 1):
+            yield PicturesSeen(done, len(share))
+    workers.wait()
+    images = {clip: image for clip in clips if (image := cached(clip)) is not None}
+    if not images:
+        first = next(iter(damaged.values()), "no clip has been processed")
+        raise MediaError(
+            "none of {count} clips can be used; the first: {first}", count=len(clips), first=first
+        )
+    yield from describe_skipped(missing, dict(sorted(damaged.items())))
+    texts = embed_texts(towers, [clip.label for clip in images]).cpu()
+    return ClipTargets([*images], torch.stack([*images.values()]), texts)
 
-    def _stored(self) -> tuple[dict[str, Tensor], dict[str, str]]:
-        """Read all embeddings and errors, by key.
 
-        Unreadable files are ignored.
-        """
-        embeds: dict[str, Tensor] = {}
-        damaged: dict[str, str] = {}
-        for path in sorted(self.folder.glob("*.safetensors")):
-            try:
-                with safe_open(path, "pt") as file:
-                    notes = file.metadata() or {}
-                    keys = json.loads(notes["keys"])
-                    errors = json.loads(notes["damaged"])
-                    rows = file.get_tensor("embeds")
-            except SafetensorError, OSError, KeyError, ValueError:
-                continue
-            embeds |= dict(zip(keys, rows, strict=True))
-            damaged |= errors
-        return embeds, damaged
+def embed_texts(towers: ClipTowers, texts: Sequence[str]) -> Tensor:
+    """Embed each distinct text once, in batches of similar lengths."""
+    distinct = sorted(dict.fromkeys(texts), key=len)
+    batches = [towers.embed_text(batch) for batch in batched(distinct, CLIP_BATCH, strict=False)]
+    embeds = dict(zip(distinct, torch.cat(batches), strict=True))
+    return torch.stack([embeds[text] for text in texts])
 
 
 def middle_frame(path: Path) -> np.ndarray:
@@ -253,13 +186,13 @@ def middle_frame(path: Path) -> np.ndarray:
 
 
 def clip_image(rgb: np.ndarray, size: int) -> Tensor:
-    """Resize a picture and crop its centre like CLIP.
+    """Resize an image and crop its centre like CLIP.
 
     Shape:
         ``rgb``: ``uint8 [H, W, 3]``; returns ``[3, size, size]`` in [-1, 1].
     """
-    picture = torch.from_numpy(rgb.copy()).permute(2, 0, 1)
-    small = resize(picture, [size], InterpolationMode.BICUBIC, antialias=True)
+    image = torch.from_numpy(rgb.copy()).permute(2, 0, 1)
+    small = resize(image, [size], InterpolationMode.BICUBIC, antialias=True)
     return center_crop(small, [size]).float() / 127.5 - 1
 
 
@@ -318,30 +251,8 @@ def load_batches(
     )
 
 
-def blank_parts(windows: Tensor, recipe: SoundEncoderRecipe, step: int, workers: Workers) -> Tensor:
-    """Apply SpecAugment to this process's windows.
-
-    The masks depend only on the seed, the step and the row.
-    """
-    rows = workers.part(torch.arange(recipe.batch)).tolist()
-    generators = [np.random.default_rng((recipe.seed, step, row)) for row in rows]
-    limits = (recipe.masks, recipe.max_frequency, recipe.max_time)
-    pairs = zip(windows, generators, strict=True)
-    return torch.stack([spec_augment(window, rng, *limits) for window, rng in pairs])
-
-
-def spec_augment(
-    columns: Tensor, rng: np.random.Generator, masks: int, max_frequency: float, max_time: float
-) -> Tensor:
-    """Set random parts of a copy of a spectrogram to 0.
-
-    They are frequency bands and time spans of ``columns``, ``[mel, columns]``.
-
-    Args:
-        masks: number of bands and of spans.
-        max_frequency: maximum width of a band, as a share of the rows.
-        max_time: maximum length of a span, as a share of the columns.
-    """
+def spec_augment(columns: Tensor, rng: np.random.Generator, recipe: SoundEncoderRecipe) -> Tensor:
+    """Set random frequency bands and time spans of a copy of a spectrogram ``[mel, columns]`` to 0 (SpecAugment)."""
 
     def span(total: int, share: float) -> slice:
         length = int(rng.uniform(0, share) * total)
@@ -349,10 +260,17 @@ def spec_augment(
         return slice(start, start + length)
 
     out = columns.clone()
-    for _ in range(masks):
-        out[span(out.shape[0], max_frequency)] = 0
-        out[:, span(out.shape[1], max_time)] = 0
+    for _ in range(recipe.masks):
+        out[span(out.shape[0], recipe.max_frequency)] = 0
+        out[:, span(out.shape[1], recipe.max_time)] = 0
     return out
+
+
+def blank_parts(windows: Tensor, recipe: SoundEncoderRecipe, step: int, workers: Workers) -> Tensor:
+    """Apply SpecAugment to this process's windows. The masks depend only on the seed, the step and the row."""
+    rows = workers.part(torch.arange(recipe.batch)).tolist()
+    rngs = [np.random.default_rng((recipe.seed, step, row)) for row in rows]
+    return torch.stack([spec_augment(x, rng, recipe) for x, rng in zip(windows, rngs, strict=True)])
 
 
 INITIAL_SCALE = math.log(1 / 0.07)
@@ -360,16 +278,35 @@ MAX_SCALE = math.log(100)
 """Initial value and upper limit of the learned scales, as in CLIP (Radford et al. 2021, section 2.5)."""
 
 
-def new_encoder(seed: int) -> SwinSoundEncoder:
-    with torch.random.fork_rng(devices=[]):
-        torch.manual_seed(seed)
-        return prepare(SwinSoundEncoder())
+def make_encoder(
+    clips: Sequence[VggSoundClip],
+    clip_weights: Path,
+    cache: Path,
+    recipe: SoundEncoderRecipe,
+    run: Path,
+    output: Path,
+    device_name: str,
+) -> Iterator[TrainEvent]:
+    """Train a new encoder, and write it to a file for ``soundini weights import``."""
+    workers, device = Workers.join(), pick_device(device_name)
+    towers = ClipTowers(read_state(clip_weights)).to(device)
+    cache = cache / weights_hash(clip_weights)[:16]
+    targets = yield from embed_targets(clips, towers, cache, workers, max(recipe.loaders, 1))
+    del towers
+    with seeded(recipe.seed):
+        encoder = prepare(SwinSoundEncoder()).to(device)
+    dtype = torch.bfloat16 if multiplies_bfloat16(device) else None
+    yield from train_sound_encoder(encoder, targets, recipe, run, workers, dtype)
+    if workers.first:
+        note = {NOTE: "trained by soundini train sound-encoder"}
+        write_tensors(encoder.cpu().state_dict(), output, note)
+    workers.leave()
 
 
 def prepare(encoder: SwinSoundEncoder) -> SwinSoundEncoder:
     """Unfreeze an encoder for training, and reset its scales.
 
-    It stays in evaluation mode. A Swin has no batch statistics, and timm's stochastic depth uses the global random state, with
+    The encoder stays in evaluation mode. A Swin has no batch statistics, and timm's stochastic depth uses the global random state, with
     which resumed and distributed runs would give other results.
     """
     with torch.no_grad():
@@ -392,16 +329,14 @@ def train_sound_encoder(
     encoder: SwinSoundEncoder,
     targets: ClipTargets,
     recipe: SoundEncoderRecipe,
-    folder: Path,
-    workers: Workers = Workers(),  # noqa: B008 -- frozen
-    *,
+    run: Path,
+    workers: Workers,
     autocast: torch.dtype | None = None,
 ) -> Iterator[TrainEvent]:
     """Train the encoder, and yield after every step.
 
-    A run resumes from ``folder``. The loss is L_image + L_text + ``self_weight`` L_self. Each term is a symmetric InfoNCE loss:
-    between sounds and pictures, sounds and labels, and sounds and their masked copies. Clips with the same label count as
-    negatives of each other.
+    The loss is L_image + L_text + ``self_weight`` L_self. Each term is a symmetric InfoNCE loss: between sounds and frames,
+    sounds and labels, and sounds and their masked copies. Clips with the same label count as negatives of each other.
 
     The clips and masks of a step depend only on the seed and the step. Embeddings of all processes are compared with each other,
     so the loss does not depend on the number of processes.
@@ -421,14 +356,14 @@ def train_sound_encoder(
     optimizer = torch.optim.SGD(groups, 1.0, recipe.momentum)  # cyclic_lr returns the absolute rate
 
     @optimizer.register_step_post_hook
-    def _(*_: object) -> None:
+    def limit_scales(*_: object) -> None:
         for scale in scales:
             scale.data.clamp_(max=MAX_SCALE)
 
-    trainer = Trainer(encoder, optimizer, recipe, folder, total, workers, max_norm=None)
+    trainer = Trainer(encoder, optimizer, recipe, run, total, workers, max_norm=None)
     dataset = SoundWindows([clip.sound for clip in targets.clips])
-    batches = load_batches(dataset, recipe, range(trainer.done, total), workers)
-    for step, (windows, clips) in enumerate(batches, trainer.done):
+    batches = load_batches(dataset, recipe, trainer.steps, workers)
+    for step, (windows, clips) in enumerate(batches, trainer.steps.start):
         views = torch.cat([windows, blank_parts(windows, recipe, step, workers)]).to(device)
         with torch.autocast(device.type, autocast, enabled=autocast is not None):
             embeds = encoder(views)
@@ -443,14 +378,11 @@ def train_sound_encoder(
         lr = cyclic_lr(step, recipe)
         figures = {"sound_image": image_loss, "sound_text": text_loss, "sound_sound": self_loss}
         figures |= {"scale_ai": image_scale, "scale_at": text_scale, "lr": torch.tensor(lr)}
-        yield from trainer.learn(step, loss, lr, figures)
+        yield trainer.learn(step, loss, lr, figures)
     trainer.finish()
 
 
 def cyclic_lr(step: int, recipe: SoundEncoderRecipe) -> float:
-    """Compute the learning rate, a triangle wave.
-
-    It is between ``lr`` and ``max_lr`` (Smith 2017, arXiv 1506.01186).
-    """
+    """Compute the learning rate, a triangle wave between ``lr`` and ``max_lr`` (Smith 2017, arXiv 1506.01186)."""
     phase = step / recipe.half_cycle % 2
     return recipe.lr + (recipe.max_lr - recipe.lr) * (1 - abs(1 - phase))

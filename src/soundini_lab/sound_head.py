@@ -1,4 +1,8 @@
-"""Train the head of our sound encoder on recordings with captions, and on photographs."""
+"""Train our own sound encoder: a small head on the frozen features of the *ear*, which is soundini's sound classifier.
+
+The head maps a recording into CLIP's space. It learns from the recording's caption, from photographs of its *effect* (such as
+fire or sea), and from the *phrases* that the table of sounds lists for its class.
+"""
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
@@ -11,20 +15,25 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
+from soundini.base.files import file_hash
 from soundini.base.seeds import stable_seed
-from soundini.errors import ConfigError
+from soundini.errors import ConfigError, MediaError
+from soundini.events import PicturesSeen
 from soundini.models.joint.head import SoundHead
 from soundini.models.joint.looks import Looks
 from soundini.models.joint.paper import ClipTowers
 from soundini.models.joint.phrases import embed_phrases
-from soundini.sound.hearing.ear import embedded_ear
-from soundini_lab.loop import Trainer, TrainEvent, adamw, lr_factor
+from soundini.models.state_files import seeded
+from soundini.sound.hearing.ear import EAR_FILE, embedded_ear
+from soundini_lab.data import describe_skipped, read_manifest
+from soundini_lab.loop import Trainer, TrainEvent, lr_factor, write_half
 from soundini_lab.recipes import SoundHeadRecipe
-from soundini_lab.sound_encoder import BATCH, clip_image, info_nce, middle_frame
+from soundini_lab.sound_encoder import CLIP_BATCH, clip_image, embed_texts, info_nce, middle_frame
+from soundini_lab.sound_views import cached_views
 
-_NAMING = 15.0
+_CAPTION_WEIGHT = 15.0
 """Weight of a caption's likeness to the name of a class, beside the log probability of that class."""
-_PHOTOGRAPHS = 12
+_PHOTOGRAPHS_PER_CLASS = 12
 """Photographs that a class gets: those of its effect that are most like its phrases."""
 
 
@@ -33,13 +42,13 @@ class HeadData:
     """``N`` recordings, and the targets of the ear's ``C`` classes.
 
     Args:
-        views: the features of each recording, ``[N, 2, F]``.
+        views: the ear's features of each recording as it is, and of an altered part of it, ``[N, 2, F]``.
         captions: ``[N, D]``.
-        classes: the class that its caption and the ear agree on, ``[N]``.
-        has_effect: whether its manifest names an effect, so that the class is certain, ``[N]``.
-        chances: how often it is drawn. Recordings that share a caption are drawn less often.
+        classes: the class on which a recording's caption and the ear agree, ``[N]``.
+        has_effect: whether the manifest names an effect, so that the class is certain, ``[N]``.
+        chances: how often a recording is drawn. Recordings that share a caption are drawn less often.
         phrases: ``[C, D]``, without what all captions and photographs have in common.
-        photographs: likewise, ``[C, P, D]``; 0 for a class without any.
+        photographs: embeddings in the same form, ``[C, P, D]``; 0 for a class without any.
     """
 
     views: Tensor
@@ -56,91 +65,119 @@ class HeadData:
         cls,
         rows: Sequence[Mapping[str, str]],
         views: Tensor,
-        pictures: Mapping[Path, str],
+        images: Mapping[Path, str],
         clip: ClipTowers,
     ) -> Self:
-        """Embed the targets of a manifest's rows, and pictures with the effects that they show."""
+        """Embed the targets of a manifest's rows, and images with the effects that they show."""
         ear, looks = embedded_ear(), Looks(clip)
         labels, effects = [row["label"] for row in rows], np.array(ear.effects)
         captions, names = (embed_texts(clip, each) for each in (labels, ear.classes))
         phrases = looks.distinct(
             torch.stack([embed_phrases(clip, row.phrases) for row in ear.table.values()])
         )
-        said = torch.from_numpy(
+        is_given = torch.from_numpy(
             np.array([row.get("effect") or "" for row in rows])[:, None] == effects
         )
         likeness = F.normalize(captions - names.mean(0)) @ F.normalize(names - names.mean(0)).T
-        scores = _NAMING * likeness + (views[:, 0, -len(names) :] + 0.01).log()
-        classes = scores.masked_fill(said.any(1, keepdim=True) & ~said, -torch.inf).argmax(1)
-        photographs = torch.zeros(len(names), _PHOTOGRAPHS, clip.dim)
-        for effect in set(pictures.values()):
+        scores = _CAPTION_WEIGHT * likeness + (views[:, 0, -len(names) :] + 0.01).log()
+        classes = scores.masked_fill(is_given.any(1, keepdim=True) & ~is_given, -torch.inf).argmax(
+            1
+        )
+        photographs = torch.zeros(len(names), _PHOTOGRAPHS_PER_CLASS, clip.dim)
+        for effect in set(images.values()):
             embeds = looks.distinct(
-                _embed_middles(clip, [path for path in pictures if pictures[path] == effect])
+                _embed_middles(clip, [path for path in images if images[path] == effect])
             )
             order = (phrases[effects == effect] @ embeds.T).argsort(1, descending=True)
             photographs[effects == effect] = embeds[
-                order[:, torch.arange(_PHOTOGRAPHS) % len(embeds)]
+                order[:, torch.arange(_PHOTOGRAPHS_PER_CLASS) % len(embeds)]
             ]
         counts = Counter(labels)
         chances = torch.tensor([counts[label] for label in labels]) ** -0.5
         return cls(
-            views[..., : -len(names)], captions, classes, said.any(1), chances, phrases, photographs
+            views[..., : -len(names)],
+            captions,
+            classes,
+            is_given.any(1),
+            chances,
+            phrases,
+            photographs,
         )
 
 
-def check_effects(names: Sequence[str]) -> None:
-    known = set(embedded_ear().effects)
-    if unknown := sorted(set(names) - known):
+def make_head(
+    data: Path,
+    manifest: Path,
+    clip_weights: Path,
+    cache: Path,
+    recipe: SoundHeadRecipe,
+    run: Path,
+    output: Path,
+) -> Iterator[TrainEvent]:
+    """Train a new head on the recordings of a manifest and the images of a data folder, and write it to a file."""
+    rows = read_manifest(manifest)
+    images = {data / row["path"]: row["label"] for row in read_manifest(data / "images.csv")}
+    _check_effects([*images.values(), *(row["effect"] for row in rows if row.get("effect"))])
+    cache = cache / "sound_views" / file_hash(EAR_FILE)[:16]
+    views, damaged = [], {}
+    for done, row in enumerate(rows, 1):
+        try:
+            views.append(cached_views(data / row["path"], cache))
+        except (MediaError, OSError) as error:
+            damaged[row["path"]] = str(error)
+        yield PicturesSeen(done, len(rows))
+    yield from describe_skipped([], damaged)
+    recipe.check_batch(len(views))
+    rows = [row for row in rows if row["path"] not in damaged]
+    clip = ClipTowers.from_folder(clip_weights.parent)
+    examples = HeadData.of(rows, torch.stack(views), images, clip)
+    head = _new_head(examples, recipe)
+    yield from _train(head, examples, recipe, run)
+    write_half(head.state_dict(), output)
+
+
+def _check_effects(names: Sequence[str]) -> None:
+    effects = set(embedded_ear().effects)
+    if unknown := sorted(set(names) - effects):
         raise ConfigError(
             "there is no effect {name!r}; use one of {names}",
             name=unknown[0],
-            names=", ".join(sorted(known)),
+            names=", ".join(sorted(effects)),
         )
 
 
-def embed_texts(clip: ClipTowers, texts: Sequence[str]) -> Tensor:
-    """Embed each distinct text once, in batches of similar lengths."""
-    distinct = sorted(dict.fromkeys(texts), key=len)
-    batches = (clip.embed_text(distinct[i : i + BATCH]) for i in range(0, len(distinct), BATCH))
-    embeds = dict(zip(distinct, torch.cat(list(batches)), strict=True))
-    return torch.stack([embeds[text] for text in texts])
-
-
 def _embed_middles(clip: ClipTowers, paths: Sequence[Path]) -> Tensor:
-    """Embed the middle two thirds of pictures, which show more of a thing and less of its place."""
+    """Embed the middle two thirds of images, which show more of a thing and less of its place."""
     margin = clip.image_size // 4
     crops = torch.stack(
         [clip_image(middle_frame(path), clip.image_size + 2 * margin) for path in paths]
     )
-    return torch.cat([clip.embed_images(x) for x in F.pad(crops, [-margin] * 4).split(BATCH)])
+    return torch.cat([clip.embed_images(x) for x in F.pad(crops, [-margin] * 4).split(CLIP_BATCH)])
 
 
-def new_head(data: HeadData, recipe: SoundHeadRecipe) -> SoundHead:
+def _new_head(data: HeadData, recipe: SoundHeadRecipe) -> SoundHead:
     """Make a head that returns the phrases of the classes. The ear's features are half whitened already."""
     x = data.views.flatten(0, 1)
-    with torch.random.fork_rng(devices=[]):
-        torch.manual_seed(recipe.seed)
+    with seeded(recipe.seed):
         head = SoundHead(x.mean(0), torch.eye(x.shape[1]) / x.std(), data.phrases, recipe.width)
     for parameter in head.out.parameters():
         torch.nn.init.zeros_(parameter)
     return head
 
 
-def train_head(
-    head: SoundHead, data: HeadData, recipe: SoundHeadRecipe, folder: Path
+def _train(
+    head: SoundHead, data: HeadData, recipe: SoundHeadRecipe, run: Path
 ) -> Iterator[TrainEvent]:
-    """Train the head, and yield after every step. A run resumes from ``folder``."""
-    optimizer = adamw([(head.hidden, recipe.lr), (head.out, recipe.lr)], weight_decay=0.1)
-    trainer = Trainer(head, optimizer, recipe, folder, recipe.steps, max_norm=None)
+    optimizer = torch.optim.AdamW(head.parameters(), recipe.lr, weight_decay=0.1)
+    trainer = Trainer(head, optimizer, recipe, run, recipe.steps, max_norm=None)
     shares = F.one_hot(data.classes, len(data.phrases)).float()[:, None]
-    for step in range(trainer.done, recipe.steps):
-        with torch.random.fork_rng(devices=[]):
-            torch.manual_seed(stable_seed(recipe.seed, step))
+    for step in trainer.steps:
+        with seeded(stable_seed(recipe.seed, step)):
             rows = torch.multinomial(data.chances, recipe.batch)
             z = head(data.views[rows], shares[rows], recipe.dropout)
             losses = _losses(z, data, rows, recipe)
         factor = lr_factor(step, recipe.steps, warmup=1 + recipe.steps // 10, decay=0.8)
-        yield from trainer.learn(step, torch.stack([*losses.values()]).sum(), factor, losses)
+        yield trainer.learn(step, torch.stack([*losses.values()]).sum(), factor, losses)
     trainer.finish()
 
 
@@ -151,10 +188,14 @@ def _losses(
     z, rows, scale = views.flatten(0, 1), rows.repeat_interleave(2), 1 / recipe.temperature
     classes, is_certain = data.classes[rows], data.has_effect[rows]
     phrases = data.phrases[classes]
-    photographs = data.photographs[classes, torch.randint(_PHOTOGRAPHS, classes.shape)]
-    shown = is_certain & photographs.any(1)
-    image = info_nce(z[shown], photographs[shown], scale) if shown.any() else z.new_zeros(())
-    # InfoNCE only ranks. Guidance also needs z to point at the look.
+    photographs = data.photographs[classes, torch.randint(_PHOTOGRAPHS_PER_CLASS, classes.shape)]
+    has_photograph = is_certain & photographs.any(1)
+    image = (
+        info_nce(z[has_photograph], photographs[has_photograph], scale)
+        if has_photograph.any()
+        else z.new_zeros(())
+    )
+    # InfoNCE only ranks. Guidance also needs z to point at the phrases.
     pull = torch.where(is_certain, recipe.look_weight, recipe.guessed_look_weight)
     return {
         "sound_text": info_nce(z, data.captions[rows], scale),

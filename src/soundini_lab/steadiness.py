@@ -1,4 +1,7 @@
-"""Measure how much a film moves, and how well its detail lasts. Neither figure means much without the other."""
+"""Measure how much an edited region moves, and how well its detail lasts, for the test of the paper's claims.
+
+Neither figure means much without the other: a frozen image is perfectly steady. All is computed at half the size of the frames.
+"""
 
 from collections.abc import Iterable
 from itertools import pairwise
@@ -9,9 +12,11 @@ import numpy as np
 from soundini.base.optical_flow import estimate_flow
 from soundini.base.pixels import flow_ends, grey, read
 
-_RIM = 9
-_DETAIL = 4
-"""Pixels of a mask's edge that are left out, and the blur whose remainder counts as detail, both at half the film's size."""
+_EROSION = 9
+"""Side in pixels of the kernel that removes the edge of a mask."""
+_DETAIL_SIGMA = 4
+"""Deviation in pixels of the blur whose remainder counts as detail."""
+_MIN_PIXELS = 9
 
 
 def measure_film(
@@ -24,28 +29,24 @@ def measure_film(
         detail along the film's own flow; and ``motion``, the distance between both flows in pixels a second.
     """
     solid = [(mask > 0.5).astype(np.float32) for mask in _halved(masks)]
-    cores = (cv2.erode(mask, np.ones((_RIM, _RIM)), borderValue=0) for mask in solid)
-    films = (pairwise(_halved(map(grey, film))) for film in (frames, source))
+    cores = (cv2.erode(mask, np.ones((_EROSION, _EROSION)), borderValue=0) for mask in solid)
+    frame_pairs = (pairwise(_halved(map(grey, video))) for video in (frames, source))
     rows = []
-    for (first, second), filmed, (core, later) in zip(*films, pairwise(cores), strict=True):
-        own, scene = (estimate_flow(a, b, "medium") for a, b in ((first, second), filmed))
-        inside = core * read(later, *flow_ends(scene)) > 0.9
-        if inside.sum() < _RIM:
+    for pair, source_pair, (core, next_core) in zip(*frame_pairs, pairwise(cores), strict=True):
+        flow, source_flow = (estimate_flow(a, b, "medium") for a, b in (pair, source_pair))
+        inside = core * read(next_core, *flow_ends(source_flow)) > 0.9
+        if inside.sum() < _MIN_PIXELS:
             continue
-        first, second = first.astype(np.float32), second.astype(np.float32)
-        detail, moved = (x - cv2.GaussianBlur(x, (0, 0), _DETAIL) for x in (first, second))
-        detail, moved = detail[inside], read(moved, *flow_ends(own))[inside]
-        rows.append(
-            (
-                np.abs(detail).mean(),
-                np.abs(first - read(second, *flow_ends(scene)))[inside].mean(),
-                detail @ moved / (np.linalg.norm(detail) * np.linalg.norm(moved) + 1e-6),
-                2 * fps * np.linalg.norm(own - scene, axis=2)[inside].mean(),
-            )
-        )
+        first, second = (frame.astype(np.float32) for frame in pair)
+        detail, moved = (x - cv2.GaussianBlur(x, (0, 0), _DETAIL_SIGMA) for x in (first, second))
+        detail, moved = detail[inside], read(moved, *flow_ends(flow))[inside]
+        warp = np.abs(first - read(second, *flow_ends(source_flow)))[inside].mean()
+        steadiness = detail @ moved / (np.linalg.norm(detail) * np.linalg.norm(moved) + 1e-6)
+        motion = 2 * fps * np.linalg.norm(flow - source_flow, axis=2)[inside].mean()
+        rows.append((np.abs(detail).mean(), warp, steadiness, motion))
     means = np.mean(rows, 0) if rows else np.zeros(4)
     return dict(zip(("detail", "warp", "steadiness", "motion"), means.tolist(), strict=True))
 
 
-def _halved(pictures: Iterable[np.ndarray]) -> list[np.ndarray]:
-    return [cv2.resize(x, None, fx=0.5, fy=0.5, interpolation=cv2.INTER_AREA) for x in pictures]
+def _halved(images: Iterable[np.ndarray]) -> list[np.ndarray]:
+    return [cv2.resize(x, None, fx=0.5, fy=0.5, interpolation=cv2.INTER_AREA) for x in images]

@@ -1,12 +1,15 @@
-"""Compare variants in a study: write a page with anonymous pairs of edits, and count its votes."""
+"""A user study: write a page with anonymous pairs of edits from a benchmark, and count the votes that viewers saved.
+
+A *variant* is one of the methods or settings that the benchmark compares. Only the *key* file tells which edit is which.
+"""
 
 import glob
 import json
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from itertools import product
 from pathlib import Path
-from typing import Any, Literal, NamedTuple
+from typing import Literal, NamedTuple
 
 import numpy as np
 from pydantic import TypeAdapter, ValidationError
@@ -16,7 +19,7 @@ from soundini.base.files import write_whole
 from soundini.base.settings_files import read_json
 from soundini.config.section import Section
 from soundini.editing.request.paths import sidecar_path
-from soundini.errors import ConfigError, Message
+from soundini.errors import ConfigError
 from soundini_lab.metrics import bootstrap_interval
 from soundini_lab.report import data_url, render
 from soundini_lab.suite import EDITED_FILE, HASH_LENGTH, Suite, plan_jobs
@@ -33,6 +36,8 @@ Edits = Mapping[tuple[str, str], Mapping[str, Path]]
 
 
 class Pair(Section):
+    """Two edits of one clip and sound, named by their variants ``a`` and ``b``."""
+
     clip: str
     sound: str
     a: str
@@ -86,14 +91,16 @@ def find_edits(suite: Suite, folder: Path, run: Path) -> Edits:
         jobs = plan_jobs(suite, folder, run)
     except ConfigError as error:
         jobs, refusal = [], error
-    own = {(job.clip.name, job.sound, job.variant): job.request.output for job in jobs}
+    planned = {(job.clip.name, job.sound, job.variant): job.request.output for job in jobs}
     swept = [] if suite.sweep is None else map(suite.sweep.name_of, suite.sweep.values)
     variants = [*suite.variants, *swept] if refusal else suite.compared
     edits: dict[tuple[str, str], dict[str, Path]] = {}
     for names in product((clip.name for clip in suite.clips), suite.sounds, variants):
         clip, sound, variant = names
-        is_own = names in own and own[names].exists()
-        if path := own[names] if is_own else _of_another_release(run, "-".join(names)):
+        path = planned.get(names)
+        if path is None or not path.exists():
+            path = _of_another_release(run, "-".join(names))
+        if path is not None:
             edits.setdefault((clip, sound), {})[variant] = path
         elif refusal is None:
             raise ConfigError(
@@ -129,10 +136,10 @@ def write_study(edits: Edits, page: Path, seed: int = 0) -> int:
     for (clip, sound), files in edits.items():
         first, *others = files
         for other in others:
-            one, two = (first, other) if rng.random() < 0.5 else (other, first)
+            a, b = (first, other) if rng.random() < 0.5 else (other, first)
             shown = {"id": rng.bytes(4).hex()}
-            shown |= {k: data_url("video/mp4", files[v]) for k, v in (("a", one), ("b", two))}
-            pairs.append((Pair(clip=clip, sound=sound, a=one, b=two), shown))
+            shown |= {"a": data_url("video/mp4", files[a]), "b": data_url("video/mp4", files[b])}
+            pairs.append((Pair(clip=clip, sound=sound, a=a, b=b), shown))
     if not pairs:
         raise ConfigError("there is nothing to compare: the suite has a single variant")
     order = rng.permutation(len(pairs))
@@ -145,54 +152,36 @@ def write_study(edits: Edits, page: Path, seed: int = 0) -> int:
     return len(pairs)
 
 
-def read_votes(paths: Iterable[Path]) -> tuple[dict[Path, list[Vote]], list[Message]]:
-    """Read the files that viewers saved.
-
-    A second file of the same viewer is ignored.
-
-    Returns:
-        The votes by file, and a warning for each file that was ignored.
-    """
-    votes: dict[Path, list[Vote]] = {}
-    file_of: dict[str, Path] = {}
-    warnings = []
-    for path in paths:
-        answers = _read(path, TypeAdapter(Answers), "votes")
-        viewer = answers.viewer
-        if viewer in file_of:
-            warnings.append(
-                Message(
-                    "{file}: ignored, because it has the same votes as {other}",
-                    {"file": path, "other": file_of[viewer]},
-                )
-            )
-            continue
-        file_of[viewer] = path
-        votes[path] = answers.votes
-    return votes, warnings
+def read_key(path: Path) -> dict[str, Pair]:
+    """Read the pairs of a study by their identifiers."""
+    return _read(path, TypeAdapter(dict[str, Pair]), "the key of a study")
 
 
-def tally(key: Path, votes: Mapping[Path, Sequence[Vote]]) -> list[Preference]:
-    pairs = _read(key, TypeAdapter(dict[str, Pair]), "the key of a study")
-    values: dict[tuple[str, str, str], list[float]] = {}
-    for path, viewer_votes in votes.items():
-        for vote in viewer_votes:
-            if vote.pair not in pairs or vote.question not in QUESTIONS:
-                raise ConfigError(
-                    "{file}: its votes belong to another study; name the key of that study",
-                    file=path,
-                )
-            pair = pairs[vote.pair]
-            one, two = sorted((pair.a, pair.b))
-            value = {"none": 0.5, "a": float(pair.a == one), "b": float(pair.b == one)}
-            values.setdefault((vote.question, one, two), []).append(value[vote.choice])
+def read_answers(path: Path, pairs: Mapping[str, Pair]) -> Answers:
+    """Read the file that a viewer saved, and refuse one about other pairs."""
+    answers = _read(path, TypeAdapter(Answers), "votes")
+    if any(vote.pair not in pairs or vote.question not in QUESTIONS for vote in answers.votes):
+        raise ConfigError(
+            "{file}: its votes belong to another study; name the key of that study", file=path
+        )
+    return answers
+
+
+def tally(pairs: Mapping[str, Pair], votes: Iterable[Vote]) -> list[Preference]:
+    """Count the votes for each question and each two variants."""
+    points: dict[tuple[str, str, str], list[float]] = {}
+    for vote in votes:
+        pair = pairs[vote.pair]
+        first, second = sorted((pair.a, pair.b))
+        for_first = {"none": 0.5, "a": float(pair.a == first), "b": float(pair.b == first)}
+        points.setdefault((vote.question, first, second), []).append(for_first[vote.choice])
     return [
-        Preference(*names, float(np.mean(chosen)), *bootstrap_interval(chosen), len(chosen))
-        for names, chosen in sorted(values.items())
+        Preference(*names, float(np.mean(values)), *bootstrap_interval(values), len(values))
+        for names, values in sorted(points.items())
     ]
 
 
-def _read(path: Path, adapter: TypeAdapter[Any], what: str) -> Any:
+def _read[T](path: Path, adapter: TypeAdapter[T], what: str) -> T:
     try:
         return adapter.validate_json(path.read_bytes())
     except OSError as error:

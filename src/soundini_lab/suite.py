@@ -1,9 +1,13 @@
-"""Read benchmark suites from YAML, and run their jobs, which edit and measure."""
+"""Read a benchmark suite from YAML, and run its jobs.
+
+A suite lists clips, sounds and *variants*, which are the methods or settings to compare. A *job* edits one clip by one sound
+with one variant, and measures the result. A *turning* sound cross-fades from one recording to another during the clip.
+"""
 
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
-from functools import cached_property, partial
+from functools import cached_property
 from itertools import islice
 from pathlib import Path
 from typing import Any
@@ -36,7 +40,7 @@ from soundini_lab.judge import TURNS, Judge, class_columns
 from soundini_lab.measure import EditMeasures, find_clip, measure_edit
 from soundini_lab.peak_memory import watch_memory
 from soundini_lab.recipes import read_settings
-from soundini_lab.runs import Figures, Task, machine, read_figures, short_hash, write_figures
+from soundini_lab.runs import machine, read_figures, short_hash, write_figures
 
 _NAME = re.compile(r"[\w][\w.-]{0,60}")
 _TURNING_FILE = "turning.wav"
@@ -45,7 +49,7 @@ _FIGURES_FILE = "figures.json"
 HASH_LENGTH = 8
 """Length of the hash at the end of a job's folder name."""
 
-LEAD = 5.0
+LEAD_SECONDS = 5.0
 """Seconds by which a changing sound extends beyond the clip on both sides, because frames also depend on the sound around
 them."""
 
@@ -82,6 +86,13 @@ class SuiteClip(Section):
     def region(self, folder: Path) -> MaskRequest:
         paths = () if self.mask is None else (str(folder / self.mask),)
         return MaskRequest(box=self.box, ellipse=self.ellipse, paths=paths)
+
+    def mask_hashes(self, folder: Path) -> dict[str, str]:
+        if self.mask is None:
+            return {}
+        root = folder / self.mask
+        files = [p for p in (root, *root.rglob("*")) if p.is_file() and not is_of_system(p)]
+        return {p.relative_to(root.parent).as_posix(): file_hash(p) for p in files}
 
 
 def read_frames(
@@ -135,7 +146,7 @@ class Suite(Section):
     seed: int = 0
     """Seed of all edits."""
     shown: tuple[str, ...] = ()
-    """Clips whose pictures may be published. By default, all clips."""
+    """Has no effect. It is accepted so that the suites of stored runs can be read."""
 
     @field_validator("sounds", "variants")
     @classmethod
@@ -159,8 +170,8 @@ class Suite(Section):
         return (files,) if isinstance(files, str) else files
 
     @cached_property
-    def swept(self) -> list[tuple[float, str, list[str]]]:
-        """Value, variant and settings of each point of the sweep."""
+    def _swept(self) -> list[tuple[float, str, list[str]]]:
+        """Value, variant and settings of each point of the sweep. A point that equals a listed variant takes its name."""
         if self.sweep is None:
             return []
         recipes = {name: self._recipe(name, settings) for name, settings in self.variants.items()}
@@ -180,18 +191,20 @@ class Suite(Section):
 
     @property
     def points(self) -> list[tuple[float, str]]:
-        return [(value, name) for value, name, _ in self.swept]
+        """Value and variant of each point of the sweep."""
+        return [(value, name) for value, name, _ in self._swept]
 
     @cached_property
     def compared(self) -> dict[str, list[str]]:
         """Settings of all variants, with those of the sweep."""
-        added = {name: settings for _, name, settings in self.swept}
+        added = {name: settings for _, name, settings in self._swept}
         return self.variants | {name: added[name] for name in added if name not in self.variants}
 
     def recipe(self, variant: str) -> Recipe:
         return self._recipe(variant, self.compared[variant])
 
     def models_of(self, recipe: Recipe) -> str:
+        """Name the pack that edits with a variant's recipe."""
         return SMALL_PACK if self.models == EMBEDDED and recipe.samples_frames else self.models
 
     def _recipe(self, variant: str, settings: list[str]) -> Recipe:
@@ -238,13 +251,6 @@ def read_suite(path: Path, folder: Path, models: str | None = None) -> Suite:
         raise ConfigError(
             "{file}: two clips are called {name}; rename one", file=path, name=duplicate
         )
-    for name in suite.shown:
-        if name not in names:
-            raise ConfigError(
-                "shown: unknown clip {name}; choose from {names}",
-                name=name,
-                names=", ".join(names),
-            )
     return suite
 
 
@@ -331,21 +337,14 @@ def plan_jobs(suite: Suite, folder: Path, run: Path) -> list[BenchmarkJob]:
     """Plan all jobs, each with its own folder in ``run``.
 
     The name of the folder has a hash of the media, the masks, the settings and the models' name. It does not depend on the
-    weights, the device or the machine, so that ``soundini study`` finds the edits on another machine. But :func:`job_tasks` only
+    weights, the device or the machine, so that ``soundini study`` finds the edits on another machine. But :func:`run_job` only
     reuses figures from the same machine and weights.
     """
     jobs = []
     hashes = {s: [file_hash(folder / file) for file in suite.files(s)] for s in suite.sounds}
     for clip in suite.clips:
         video = folder / clip.clip
-        masks: dict[str, str] = {}
-        if clip.mask is not None:
-            root = folder / clip.mask
-            files = [root]
-            if root.is_dir():
-                files = sorted(p for p in root.rglob("*") if p.is_file() and not is_of_system(p))
-            masks = {p.relative_to(root.parent).as_posix(): file_hash(p) for p in files}
-        clip_key = [file_hash(video), clip.model_dump(), masks]
+        clip_key = [file_hash(video), clip.model_dump(), clip.mask_hashes(folder)]
         for sound in suite.sounds:
             files = [folder / file for file in suite.files(sound)]
             for variant in suite.compared:
@@ -359,16 +358,15 @@ def plan_jobs(suite: Suite, folder: Path, run: Path) -> list[BenchmarkJob]:
                 }
                 digest = short_hash(depends_on)[:HASH_LENGTH]
                 job_folder = run / f"{clip.name}-{sound}-{variant}-{digest}"
-                sound_file = files[0]
-                recordings: tuple[Path, ...] = ()
-                if len(files) > 1:
-                    sound_file = job_folder / _TURNING_FILE
-                    recordings = tuple(files)
+                recordings = tuple(files) if len(files) > 1 else ()
+                if recordings:
                     window = recipe.sound.window or _TURNING_WINDOW
-                    recipe = override(recipe, [f"sound.offset={-LEAD}", f"sound.window={window}"])
+                    recipe = override(
+                        recipe, [f"sound.offset={-LEAD_SECONDS}", f"sound.window={window}"]
+                    )
                 request = EditRequest(
                     video=video,
-                    sound=str(sound_file),
+                    sound=str(job_folder / _TURNING_FILE if recordings else files[0]),
                     output=job_folder / EDITED_FILE,
                     mask=clip.region(folder),
                     recipe=recipe,
@@ -379,33 +377,29 @@ def plan_jobs(suite: Suite, folder: Path, run: Path) -> list[BenchmarkJob]:
     return jobs
 
 
-def job_tasks(jobs: Sequence[BenchmarkJob], judge: Judge | None) -> list[Task]:
-    models = ModelCache(only_last=True)
-    models.open(jobs[0].request)  # if models cannot be loaded, the whole run fails
-    return [Task(job.name, partial(_finish, job, models, judge)) for job in jobs]
+def run_job(job: BenchmarkJob, models: ModelCache, judge: Judge | None) -> BenchmarkJob:
+    """Make and measure an edit unless that is done, and return the job with its figures.
 
-
-def _finish(job: BenchmarkJob, models: ModelCache, judge: Judge | None) -> Figures:
-    """Make an edit unless it exists. One that was measured without this judge, or without CLIP, is measured again."""
-    maker = made_by(job.request, models)
-    pack = models.open(job.request)
+    An edit that was measured without this judge, or without CLIP, is measured again.
+    """
+    maker, pack = made_by(job.request, models), models.open(job.request)
     path = job.request.output.with_name(_FIGURES_FILE)
     figures = read_figures(path, maker) or {}
-    done = replace(job, figures=figures)
-    if _is_whole(done):
+    stored = replace(job, figures=figures)
+    if _is_complete(stored):
         is_judged = judge is None or figures.get("judge") == judge.name
-        lacks_clip = done.measures.sound and done.measures.clip_score[1] is None
+        lacks_clip = stored.measures.sound and stored.measures.clip_score[1] is None
         if is_judged and not (lacks_clip and find_clip(pack) is not None):
-            return figures
+            return stored
     else:
         figures = _edit(job, pack)
-    figures["measures"] = _measure(job, pack, judge).record()
-    figures["judge"] = judge.name if judge else None
-    return write_figures(path, maker, figures)
+    measures = finish(measure_edit(job.request, job.request.output, judge, job.sound, pack))
+    figures |= {"measures": measures.record(), "judge": judge.name if judge else None}
+    return replace(job, figures=write_figures(path, maker, figures))
 
 
 def made_by(request: EditRequest, models: ModelCache) -> dict[str, Any]:
-    """Return everything that affects an edit, except the request."""
+    """Describe the weights and the machine, which affect an edit beside its request."""
     compute = request.recipe.compute
     device = pick_device(compute.device)
     device_name = torch.cuda.get_device_name(device) if device.type == "cuda" else device.type
@@ -414,7 +408,7 @@ def made_by(request: EditRequest, models: ModelCache) -> dict[str, Any]:
     return {"weights": weights, "machine": machine(), "device": device_name, "dtype": dtype}
 
 
-def _is_whole(job: BenchmarkJob) -> bool:
+def _is_complete(job: BenchmarkJob) -> bool:
     """Return whether a job has its edit, and every figure of its row."""
     try:
         return bool(job.row) and job.request.output.exists()
@@ -431,7 +425,9 @@ def _edit(job: BenchmarkJob, pack: Pack) -> dict[str, Any]:
         write_turning(Path(request.sound), job.recordings, request.video, frames)
     peaks = watch_memory(pick_device(request.recipe.compute.device))
     edit = prepare_edit(request, pack)
-    evaluations = sum(x.sampler.evaluations for one in edit.passes for x in one.stems if x.sampler)
+    evaluations = sum(
+        x.sampler.evaluations for each in edit.passes for x in each.stems if x.sampler
+    )
     (end,) = (e for e in run_edit(edit) if isinstance(e, EditDone))
     return {
         **peaks(),
@@ -441,13 +437,8 @@ def _edit(job: BenchmarkJob, pack: Pack) -> dict[str, Any]:
     }
 
 
-def _measure(job: BenchmarkJob, pack: Pack, judge: Judge | None) -> EditMeasures:
-    *_, measures = measure_edit(job.request, job.request.output, judge, job.sound, pack)
-    assert isinstance(measures, EditMeasures)
-    return measures
-
-
 def write_turning(path: Path, files: Sequence[Path], video: Path, frames: int) -> None:
+    """Write a WAV that cross-fades two recordings during the first frames of a video."""
     with Video(video) as reader:
         times = [float(time) for time in islice(reader.times(), frames)]
         seconds = times[-1] - times[0] + float(1 / reader.info.frame_rate)
@@ -461,17 +452,17 @@ def turning_sound(first: Sound, second: Sound, seconds: float) -> Sound:
     """Cross-fade two sounds over a clip, with constant power.
 
     While m(t) rises from 0 to 1, the sound is cos(pi m / 2) first + sin(pi m / 2) second. Only one of them plays during the
-    :data:`LEAD` seconds before the clip and after it. Short sounds are repeated.
+    :data:`LEAD_SECONDS` seconds before the clip and after it. Short sounds are repeated.
 
     Args:
         seconds: length of the clip.
     """
-    length = 2 * LEAD + seconds
+    length = 2 * LEAD_SECONDS + seconds
     normalised = []
     for sound in (first, second):
         fitted = fit_sound(resample(sound.mono(), _SAMPLE_RATE), length, loop=True).samples[0]
         normalised.append(fitted / max(float(np.sqrt(np.square(fitted).mean())), 1e-9))
     time = np.arange(len(normalised[0])) / _SAMPLE_RATE
-    angle = np.pi / 2 * np.clip((time - LEAD) / seconds, 0, 1)
+    angle = np.pi / 2 * np.clip((time - LEAD_SECONDS) / seconds, 0, 1)
     samples = np.cos(angle) * normalised[0] + np.sin(angle) * normalised[1]
     return Sound((0.9 * samples / np.abs(samples).max()).astype(np.float32)[None], _SAMPLE_RATE)

@@ -1,10 +1,13 @@
-"""Report on a suite with pictures, plots and tables, as an HTML file and for the docs."""
+"""Report on a finished benchmark suite, in a CSV file and in an HTML page with tables, plots and videos.
+
+A *job* is one edit of the suite, and a *variant* is one of the methods or settings that it compares.
+"""
 
 import csv
 import io
 import json
 import math
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from itertools import groupby
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
@@ -14,33 +17,18 @@ import torch
 from torch import Tensor
 
 from soundini.base.files import write_whole
-from soundini.errors import ConfigError
-from soundini_lab.data import IMAGE_CLASS
-from soundini_lab.features import HEAD_FEATURES, MIDDLE_FEATURES, PooledFeatures
-from soundini_lab.metrics import I3D, bootstrap_interval, frechet_distance, kernel_distance
-from soundini_lab.photographs import LabelledImages, centre_squares
-from soundini_lab.report import (
-    Part,
-    PictureSheet,
-    Rows,
-    data_url,
-    few_frames,
-    render,
-    spread_frames,
-    write_page,
-    write_sheet,
-)
-from soundini_lab.runs import machine, write
+from soundini.base.resize import fit_within
+from soundini.scene.masks.shapes import overlay
+from soundini_lab.metrics import I3D, bootstrap_interval, frechet_distance
+from soundini_lab.report import data_url, render, spread_frames, write_sheet
+from soundini_lab.runs import machine
 from soundini_lab.suite import BenchmarkJob, Suite
 
 if TYPE_CHECKING:
     from matplotlib.figure import Figure
 
-IMAGES = "images/benchmark"
-"""Folder of a page's pictures, relative to the page."""
-
-MIN_PICTURES = 128
-"""Minimum number of pictures on both sides for FID. It must be larger than the number of features (112)."""
+_SHEET_FRAMES = 5
+_SHEET_FRAME_SIDE = 160  # pixels
 
 LEGEND = """\
 Means over the jobs, with 95 % bootstrap intervals. The best value is bold. The judge is a public model (SigLIP) that compares
@@ -95,7 +83,7 @@ _FORMULA_STARTS = ("=", "+", "-", "@", "\t", "\r")
 
 
 class Table(NamedTuple):
-    """A table of Markdown text, with an explanation."""
+    """A table with an explanation. A cell between two pairs of asterisks is shown in bold."""
 
     title: str
     legend: str
@@ -103,13 +91,17 @@ class Table(NamedTuple):
     """The header, and the other rows."""
 
 
-def _strip(jobs: Sequence[BenchmarkJob]) -> Rows:
-    """Build rows with the source and every variant."""
-    frames, masks = jobs[0].source_frames()
-    pictures = [few_frames(frames, job.edited_frames(), masks) for job in jobs]
-    names = [job.variant.replace("-", "-\n") for job in jobs]
-    edited = [pictures_of_job["edited"] for pictures_of_job in pictures]
-    return [("source", pictures[0]["source"]), *zip(names, edited, strict=True)]
+def _write_frames(path: Path, jobs: Sequence[BenchmarkJob]) -> None:
+    """Write a sheet with a few frames of the source and of each job's edit. The first source frame shows the region."""
+    source, masks = jobs[0].source_frames()
+    source[0] = overlay(source[0], masks[0])
+    videos = {"source": source} | {job.variant: job.edited_frames() for job in jobs}
+    chosen = spread_frames(len(source), _SHEET_FRAMES)
+    rows = [
+        (name.replace("-", "-\n"), [fit_within(frames[i], _SHEET_FRAME_SIDE) for i in chosen])
+        for name, frames in videos.items()
+    ]
+    write_sheet(path, rows)
 
 
 def _loudness_plot(jobs: Sequence[BenchmarkJob]) -> str:
@@ -128,21 +120,21 @@ def _loudness_plot(jobs: Sequence[BenchmarkJob]) -> str:
     return _svg_of(figure)
 
 
-def _sweep_plot(suite: Suite, jobs: Sequence[BenchmarkJob]) -> Figure | None:
-    """Plot warp error against added motion, for each point of the sweep.
+def _sweep_plot(suite: Suite, jobs: Sequence[BenchmarkJob]) -> str:
+    """Plot warp error against added motion, for each point of the sweep, as SVG. Without a sweep, return no text.
 
     Both axes are logarithmic unless a value is 0. A line shows the error of the source, which edits that move with the source
     cannot go below.
     """
-    motion, errors = (means(jobs, key) for key in ("motion", "warp_edited"))
+    motion, errors = (_finite_values(jobs, key) for key in ("motion", "warp_edited"))
     points = [
         (value, float(np.mean(motion[name])), float(np.mean(errors[name])))
         for value, name in suite.points
         if motion.get(name) and errors.get(name)
     ]
-    sources = [value for values in means(jobs, "warp_source").values() for value in values]
+    sources = [value for values in _finite_values(jobs, "warp_source").values() for value in values]
     if suite.sweep is None or not points or not sources:
-        return None
+        return ""
     from matplotlib.figure import Figure
 
     source = sum(sources) / len(sources)
@@ -162,7 +154,7 @@ def _sweep_plot(suite: Suite, jobs: Sequence[BenchmarkJob]) -> Figure | None:
     else:
         axes.set(ylim=(0, None))
     axes.legend(fontsize="small")
-    return figure
+    return _svg_of(figure)
 
 
 def _svg_of(figure: Figure) -> str:
@@ -188,7 +180,7 @@ def write_csv(path: Path, jobs: Sequence[BenchmarkJob]) -> None:
     write_whole(path, out.getvalue())
 
 
-def means(jobs: Sequence[BenchmarkJob], key: str) -> dict[str, list[float]]:
+def _finite_values(jobs: Sequence[BenchmarkJob], key: str) -> dict[str, list[float]]:
     """Collect the finite values of a metric by variant."""
     values: dict[str, list[float]] = {job.variant: [] for job in jobs}
     for job in jobs:
@@ -201,9 +193,9 @@ def means(jobs: Sequence[BenchmarkJob], key: str) -> dict[str, list[float]]:
 def summarise(jobs: Sequence[BenchmarkJob]) -> Table:
     """Compute the means of each variant over its jobs. Columns without values are left out."""
     head = [""]
-    columns = [list(means(jobs, "seconds"))]
+    columns = [list(dict.fromkeys(job.variant for job in jobs))]
     for key, title, digits, better in COLUMNS:
-        values_by_variant = means(jobs, key)
+        values_by_variant = _finite_values(jobs, key)
         mean_of = {variant: sum(v) / len(v) for variant, v in values_by_variant.items() if v}
         if not mean_of:
             continue
@@ -227,7 +219,7 @@ def summarise(jobs: Sequence[BenchmarkJob]) -> Table:
 def clip_distances(jobs: Sequence[BenchmarkJob], network: I3D) -> Table:
     """Compute the Fréchet distance between edits and source clips.
 
-    It also includes intended changes. Variants with less than two clips have no row.
+    The distance includes the intended changes. Variants with fewer than two clips have no row.
     """
 
     def describe(frames: np.ndarray) -> Tensor:
@@ -251,139 +243,45 @@ def clip_distances(jobs: Sequence[BenchmarkJob], network: I3D) -> Table:
     return Table("Fréchet distance to the source clips (FVD)", legend, rows)
 
 
-def photograph_distances(jobs: Sequence[BenchmarkJob], data: Path) -> list[Table]:
-    """Compute the distances between edited regions and photographs.
-
-    The photographs are from the held-out side. They use a few frames of each edit, and features of an ImageNet network that
-    guides no edit. FID fits a covariance, which needs more pictures than features. So it only uses the 112 channels at stride 16,
-    and sounds with :data:`MIN_PICTURES` pictures on both sides. Sounds that change are ignored, because no photographs exist
-    of them.
-    """
-    network = PooledFeatures()
-    images = LabelledImages(data, side="held_out")
-    regions: dict[str, dict[str, list[Tensor]]] = {"source": {}}
-    photographs: dict[str, Tensor] = {}
-    for job in (job for job in jobs if not job.recordings):
-        if job.sound not in photographs:
-            labels = tuple(label for label, name in IMAGE_CLASS.items() if name == job.sound)
-            pictures, _ = centre_squares(images, 160, labels)
-            if len(pictures) < 2:
-                raise ConfigError(
-                    "images.csv has fewer than two held-out pictures of {sound}; add some",
-                    sound=job.sound,
-                )
-            photographs[job.sound] = network(pictures)
-        source, masks = job.source_frames()
-        chosen = [k for k in dict.fromkeys(spread_frames(len(source))) if masks[k].any()]
-        videos = {"source": source} if job.variant == jobs[0].variant else {}
-        videos[job.variant] = job.edited_frames()
-        for variant, frames in videos.items():
-            parts = regions.setdefault(variant, {}).setdefault(job.sound, [])
-            parts.append(network.region(frames[chosen], masks[chosen]))
-    features = {v: {s: torch.cat(f) for s, f in by.items()} for v, by in regions.items()}
-    counts = {s: min(len(by[s]) for by in features.values() if s in by) for s in photographs}
-
-    def rows(
-        distance: Callable[[Tensor, Tensor], float], part: slice, sounds: Sequence[str]
-    ) -> list[list[str]]:
-        table = [["", *sounds]]
-        for variant, by in features.items():
-            pairs = [(by[s][:, part], photographs[s][:, part]) if s in by else None for s in sounds]
-            table.append([variant, *(f"{distance(*p):.3f}" if p else "none" for p in pairs)])
-        return table
-
-    kernel = Table(
-        "Kernel distance to photographs (KID)",
-        "Between edited regions and held-out photographs of the sound's class, on the features of an ImageNet network's head "
-        "(EfficientNet-Lite0, not Inception). Comparable within a column.",
-        rows(kernel_distance, HEAD_FEATURES, list(photographs)),
-    )
-    numbers = [f"{n}, {len(photographs[s])}" for s, n in counts.items()]
-    kernel.rows.append(["pictures, photographs", *numbers])
-    enough = [s for s, n in counts.items() if min(n, len(photographs[s])) >= MIN_PICTURES]
-    if not enough:
-        return [kernel]
-    frechet = Table(
-        "Fréchet distance to photographs (FID)",
-        "The same on 112 features of that network (means of its channels at stride 16), for sounds with at least "
-        f"{MIN_PICTURES} pictures on both sides. Not comparable with published values.",
-        rows(frechet_distance, MIDDLE_FEATURES, enough),
-    )
-    return [kernel, frechet]
-
-
-def write_reports(
+def write_report(
+    path: Path,
     suite: Suite,
     jobs: Sequence[BenchmarkJob],
     failed: Sequence[str],
     command: str,
-    run: Path,
-    page: Path | None,
-    distances: Sequence[Table] = (),
-) -> Path:
-    """Write ``report.html``, and optionally a Markdown page.
+    network: I3D | None,
+) -> None:
+    """Write an HTML page that needs no other file.
 
     Args:
         jobs: the finished jobs.
         failed: a line for each failed job.
-        run: folder of the jobs and the report.
-        page: a Markdown file, or None. Pictures of clips that may be published are written to ``images/benchmark`` next to it.
-        distances: tables that compare all edits of a variant with photographs or other clips.
+        network: measures FVD, if it is given.
     """
-    table = summarise(jobs) if jobs else Table("", LEGEND, [[""]])
-    curve = _sweep_plot(suite, jobs)
-    shown: list[Part] = []
-    pairs = []
-    if page is not None and curve is not None:
-        name = f"{page.stem}-sweep"
-        shown.append(f"![{name}]({IMAGES}/{name}.png)")
-        png = io.BytesIO()
-        curve.savefig(png, format="png", dpi=110, metadata={"Software": None})
-        write(page.parent / IMAGES / f"{name}.png", png.getvalue())
+    sections = []
     for (clip, sound), group in groupby(jobs, key=lambda job: (job.clip.name, job.sound)):
-        jobs_of_pair = list(group)
-        strip = run / "strips" / f"{clip}-{sound}.png"
-        rows = _strip(jobs_of_pair)
-        write_sheet(strip, rows)
-        if page is not None and (not suite.shown or clip in suite.shown):
-            shown.append(PictureSheet(f"{page.stem}-{clip}-{sound}", rows))
-        pairs.append(
+        compared = list(group)
+        _write_frames(sheet := path.parent / "strips" / f"{clip}-{sound}.png", compared)
+        sections.append(
             {
                 "name": f"{clip}, {sound}",
-                "strip": data_url("image/png", strip),
-                "players": {
-                    job.variant: data_url("video/mp4", job.request.output) for job in jobs_of_pair
-                },
-                "plot": _loudness_plot(jobs_of_pair),
+                "strip": data_url("image/png", sheet),
+                "players": {x.variant: data_url("video/mp4", x.request.output) for x in compared},
+                "plot": _loudness_plot(compared),
             }
         )
     presets = ", ".join(dict.fromkeys(job.request.recipe.preset for job in jobs)) or "none"
     models = ", ".join(dict.fromkeys(job.request.models for job in jobs)) or "none"
     counts = f"{len(suite.clips)} clips, {len(suite.sounds)} sounds, {suite.frames} frames each"
-    written = f"{counts}, preset {presets}, models {models}"
+    recipes = {name: suite.recipe(name).model_dump(mode="json") for name in suite.compared}
     text = render(
         "report.html",
         command=command,
-        written=f"{written}, on {machine()}",
+        written=f"{counts}, preset {presets}, models {models}, on {machine()}",
         failed=failed,
-        tables=[table, *distances],
-        sweep=_svg_of(curve) if curve else "",
-        pairs=pairs,
-        settings={
-            variant: json.dumps(suite.recipe(variant).model_dump(mode="json"), indent=1)
-            for variant in suite.compared
-        },
+        tables=[summarise(jobs), *([clip_distances(jobs, network)] if network else [])],
+        sweep=_sweep_plot(suite, jobs),
+        pairs=sections,
+        settings={name: json.dumps(recipe, indent=1) for name, recipe in recipes.items()},
     )
-    write(run / "report.html", text)
-    if page is not None:
-        if len(table.rows) < len(table.rows[0]):  # with few variants, swap rows and columns
-            table = table._replace(rows=[list(row) for row in zip(*table.rows, strict=True)])
-        variants = "\n".join(
-            f"- **{name}**: {' '.join(f'`{s}`' for s in settings) or 'as the preset'}"
-            for name, settings in suite.compared.items()
-        )
-        parts: list[Part] = [*(f"Failed: {line}" for line in failed), table.rows, LEGEND, variants]
-        for title, legend, rows in distances:
-            parts += [f"## {title}", legend, rows]
-        write_page(page, "Methods, side by side", command, written, [*parts, *shown], IMAGES)
-    return run / "report.html"
+    write_whole(path, text)

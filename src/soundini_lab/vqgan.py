@@ -1,4 +1,7 @@
-"""Train the VQGAN for VQGAN+CLIP (Esser et al., CVPR 2021, arXiv 2012.09841)."""
+"""Train the VQGAN (Esser et al., arXiv 2012.09841) that the baseline VQGAN+CLIP paints with.
+
+The first half of this file computes initial weights that suit a short training. The second half is the adversarial training.
+"""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -10,7 +13,10 @@ from torch import Tensor, nn
 from torch.func import functional_call
 
 from soundini.base.files import write_whole
+from soundini.cli.files import strip, write_png
+from soundini.models.arithmetic import pick_dtype
 from soundini.models.perceptual import ImageNetDistance
+from soundini.models.state_files import seeded
 from soundini.models.vqgan import (
     CONFIG_FILE,
     VQGAN,
@@ -21,24 +27,17 @@ from soundini.models.vqgan import (
     VQGANConfig,
     build_vqgan,
     config_text,
+    load_vqgan,
 )
-from soundini_lab.loop import (
-    CheckpointSaved,
-    SamplesReady,
-    Trainer,
-    TrainEvent,
-    adamw,
-    lr_factor,
-    write_half,
-)
-from soundini_lab.photographs import LabelledImages, pixels_of
+from soundini_lab.loop import Trainer, TrainStep, lr_factor, parameter_groups, write_half
+from soundini_lab.photographs import LabelledImages
 from soundini_lab.recipes import VqganRecipe
 
 COLOURS = torch.tensor([[0.67, 0.67, 0.67], [3.3, 0.0, -3.3], [-4.0, 8.0, -4.0]])
 """Matrix that converts RGB to lightness and two opponent colours, which have about the same variance in photographs."""
 
-_OFFSET = 1.0
-"""Size of the initial biases, about half of the signal. With them, group norms preserve a picture's mean."""
+_INITIAL_BIAS = 1.0
+"""Size of the initial biases, about half of the signal. With them, group norms preserve an image's mean."""
 
 
 _RIDGE = 1e-3
@@ -46,42 +45,46 @@ _RIDGE = 1e-3
 
 
 @torch.no_grad()
-def begin_as_averages(vqgan: VQGAN, crops: Tensor, seed: int = 0) -> None:
+def _initialise_as_averages(vqgan: VQGAN, crops: Tensor, seed: int = 0) -> None:
     """Initialise a network to reproduce the mean colour of each cell.
 
     Residual branches are initially zero, and the layers between them are rotations of averages. Latents are the scaled principal
     components of the encoder's output for some crops, and the last convolution is fitted to these crops.
 
     After a short training from the usual random weights, all codes would be greys, because lightness dominates hue and the norms
-    remove a picture's mean.
+    remove an image's mean.
 
     Args:
-        crops: pictures ``[N, 3, H, W]`` in [-1, 1].
+        crops: images ``[N, 3, H, W]`` in [-1, 1].
     """
     generator = torch.Generator().manual_seed(seed)
     for module in vqgan.modules():
         if isinstance(module, ResnetBlock):
-            _set(module.conv2, module.conv2.weight.new_zeros(module.conv2.weight.shape))
+            _set_weights(module.conv2, torch.zeros(()))
             if module.nin_shortcut is not None:
-                _set(module.nin_shortcut, _rotation(module.nin_shortcut, generator))
+                _set_weights(module.nin_shortcut, _rotation(module.nin_shortcut, generator))
         elif isinstance(module, Downsample):
             kernel = torch.zeros(1, 1, 3, 3)
             kernel[..., :2, :2] = 0.25
-            _set(module.conv, _rotation(module.conv, generator) * kernel)
+            _set_weights(module.conv, _rotation(module.conv, generator) * kernel)
         elif isinstance(module, Upsample):
-            _set(module.conv, F.pad(_rotation(module.conv, generator), (1, 1, 1, 1)))
+            _set_weights(module.conv, F.pad(_rotation(module.conv, generator), (1, 1, 1, 1)))
     for mid in (vqgan.encoder.mid, vqgan.decoder.mid):
         mid.attn_1.proj_out.weight.zero_()
     first = vqgan.encoder.conv_in
     rotation = nn.init.orthogonal_(torch.empty(first.out_channels, 3), generator=generator)
-    _set(first, 0.3 * first.weight + F.pad((rotation @ COLOURS)[..., None, None], (1, 1, 1, 1)))
+    _set_weights(
+        first, 0.3 * first.weight + F.pad((rotation @ COLOURS)[..., None, None], (1, 1, 1, 1))
+    )
     for conv in (first, vqgan.decoder.conv_in):
         assert conv.bias is not None
-        conv.bias.copy_(_OFFSET * (2 * torch.randint(2, conv.bias.shape, generator=generator) - 1))
+        conv.bias.copy_(
+            _INITIAL_BIAS * (2 * torch.randint(2, conv.bias.shape, generator=generator) - 1)
+        )
     for conv in (vqgan.encoder.conv_out, vqgan.decoder.conv_in):
         conv.weight.copy_(F.pad(_rotation(conv, generator), (1, 1, 1, 1)))
     scale = vqgan.config.z_channels**0.5 / 2
-    _set(vqgan.post_quant_conv, scale * _rotation(vqgan.post_quant_conv, generator))
+    _set_weights(vqgan.post_quant_conv, scale * _rotation(vqgan.post_quant_conv, generator))
     _latents_as_components(vqgan, crops)
     _fit_last(vqgan, crops)
 
@@ -94,7 +97,7 @@ def _latents_as_components(vqgan: VQGAN, crops: Tensor) -> None:
     count = vqgan.config.embed_dim
     scale = (singular_values[:count] * singular_values[0]).clamp_min(1e-6).rsqrt()
     matrix = scale[:, None] * components[:count]
-    _set(vqgan.quant_conv, matrix[..., None, None], -matrix @ mean)
+    _set_weights(vqgan.quant_conv, matrix[..., None, None], -matrix @ mean)
 
 
 def _fit_last(vqgan: VQGAN, crops: Tensor) -> None:
@@ -113,7 +116,7 @@ def _fit_last(vqgan: VQGAN, crops: Tensor) -> None:
     covariance.diagonal().add_(_RIDGE * covariance.diagonal().mean())
     matrix = torch.linalg.solve(covariance, features.T @ (colours - mean_colour)).T
     bias = mean_colour - matrix @ mean_feature
-    _set(last, F.pad(matrix[..., None, None], (1, 1, 1, 1)), bias)
+    _set_weights(last, F.pad(matrix[..., None, None], (1, 1, 1, 1)), bias)
 
 
 def _rotation(conv: nn.Conv2d, generator: torch.Generator) -> Tensor:
@@ -122,14 +125,14 @@ def _rotation(conv: nn.Conv2d, generator: torch.Generator) -> Tensor:
     return nn.init.orthogonal_(matrix, generator=generator)[..., None, None]
 
 
-def _set(conv: nn.Conv2d, weight: Tensor, bias: Tensor | None = None) -> None:
+def _set_weights(conv: nn.Conv2d, weight: Tensor, bias: Tensor | None = None) -> None:
     assert conv.bias is not None
     conv.weight.copy_(weight)
     conv.bias.copy_(torch.zeros(()) if bias is None else bias)
 
 
 _NORM_GROUPS = 2
-"""Groups of the norms. With the authors' 32, groups of a small network would have few channels, and lose a picture's colour."""
+"""Groups of the norms. With the authors' 32, groups of a small network would have few channels, and lose an image's colour."""
 
 _USAGE_DECAY = 0.9
 """Decay of the running average of a code's uses per step."""
@@ -143,25 +146,34 @@ _COLOUR_CELL = 4
 _INITIAL_CROPS = 64
 """Number of crops from which the initial weights are computed."""
 
-_SAMPLES = 8
-"""Number of sample pictures."""
+_SAMPLE_CROPS = 8
 
 _MAX_BALANCE = 1e4
 """Upper limit for the factor that balances the discriminator's gradient."""
 
-# the discriminator
-_STRIDED_LAYERS = 3
+_DISCRIMINATOR_LAYERS = 3
 _LEAKY_SLOPE = 0.2
 _DISCRIMINATOR_GROUPS = 8
 
 
-def shape_of(recipe: VqganRecipe) -> VQGANConfig:
-    """Return the configuration of a new VQGAN.
+def make_vqgan(
+    data: Path, start: Path | None, recipe: VqganRecipe, run: Path, output: Path
+) -> Iterator[TrainStep]:
+    """Train a new VQGAN, or the one in the folder ``start``, on a data folder, and write it to a folder."""
+    images = LabelledImages(data, recipe.evenness)
+    vqgan = new_vqgan(images, recipe) if start is None else load_vqgan(start)
+    yield from train_vqgan(vqgan, images, recipe, run)
+    write_half(vqgan.state_dict(), output / WEIGHTS_FILE)
+    write_whole(output / CONFIG_FILE, config_text(vqgan.config))
+
+
+def new_vqgan(images: LabelledImages, recipe: VqganRecipe) -> VQGAN:
+    """Create a VQGAN, with initial weights from some crops.
 
     It has no attention, and codes of unit length. With short codes of unit length (ViT-VQGAN, arXiv 2110.04627), the whole
     codebook stays in use even for little data.
     """
-    return VQGANConfig(
+    config = VQGANConfig(
         ch=recipe.ch,
         ch_mult=recipe.ch_mult,
         num_res_blocks=recipe.num_res_blocks,
@@ -173,25 +185,16 @@ def shape_of(recipe: VqganRecipe) -> VQGANConfig:
         norm_groups=_NORM_GROUPS,
         unit_codes=True,
     )
-
-
-def begin_vqgan(images: LabelledImages, recipe: VqganRecipe) -> VQGAN:
-    """Create a VQGAN, with initial weights from some crops."""
-    vqgan = build_vqgan(shape_of(recipe), recipe.seed)
-    crops, _ = _crops(images, recipe, _INITIAL_CROPS, np.random.default_rng(recipe.seed))
-    begin_as_averages(vqgan, crops, recipe.seed)
+    vqgan = build_vqgan(config, recipe.seed)
+    crops = _crops(images, recipe, _INITIAL_CROPS, np.random.default_rng(recipe.seed))
+    _initialise_as_averages(vqgan, crops, recipe.seed)
     return vqgan
 
 
 def _crops(
     images: LabelledImages, recipe: VqganRecipe, count: int, rng: np.random.Generator
-) -> tuple[Tensor, list[str]]:
-    return images.crops(count, recipe.size, recipe.weights, rng, min_crop=recipe.min_crop)
-
-
-def write_vqgan(vqgan: VQGAN, folder: Path) -> None:
-    write_half(vqgan.state_dict(), folder / WEIGHTS_FILE)
-    write_whole(folder / CONFIG_FILE, config_text(vqgan.config))
+) -> Tensor:
+    return images.crops(count, recipe.size, recipe.weights, rng, recipe.min_crop)
 
 
 class AdversarialVQGAN(nn.Module):
@@ -232,34 +235,27 @@ class AdversarialVQGAN(nn.Module):
 
 
 def train_vqgan(
-    vqgan: VQGAN,
-    images: LabelledImages,
-    recipe: VqganRecipe,
-    folder: Path,
-    dtype: torch.dtype | None = None,
-) -> Iterator[TrainEvent]:
-    """Train a VQGAN, and yield after every step.
-
-    A run resumes exactly from ``folder``. Finally, the VQGAN gets the running average of its weights.
-    """
-    with torch.random.fork_rng(devices=[]):
-        torch.manual_seed(recipe.seed)
+    vqgan: VQGAN, images: LabelledImages, recipe: VqganRecipe, run: Path
+) -> Iterator[TrainStep]:
+    """Train a VQGAN, and write sample images beside each checkpoint."""
+    with seeded(recipe.seed):
         discriminator = PatchDiscriminator(recipe.discriminator_width)
     networks = AdversarialVQGAN(vqgan, discriminator).train().requires_grad_(True)
     rates = [(vqgan, recipe.lr), (discriminator, recipe.lr * recipe.discriminator_lr)]
-    optimizer = adamw(rates, beta2=0.99, weight_decay=0.0)
-    trainer = Trainer(networks, optimizer, recipe, folder, recipe.steps)
-    perceptual = ImageNetDistance()
-    for step in range(trainer.done, recipe.steps):
+    optimizer = torch.optim.AdamW(parameter_groups(rates), betas=(0.9, 0.99), weight_decay=0.0)
+    trainer = Trainer(networks, optimizer, recipe, run, recipe.steps)
+    perceptual, dtype = ImageNetDistance(), pick_dtype(recipe.dtype, torch.device("cpu"))
+    samples = _crops(images, recipe, _SAMPLE_CROPS, np.random.default_rng(recipe.seed))
+    for step in trainer.steps:
         rng = np.random.default_rng((recipe.seed, step))
-        crops, _ = _crops(images, recipe, recipe.batch, rng)
+        crops = _crops(images, recipe, recipe.batch, rng)
         with torch.autocast("cpu", torch.bfloat16, enabled=dtype is not None):
             loss, metrics = adversarial_loss(networks, perceptual, crops, recipe, step, rng)
         factor = lr_factor(step, recipe.steps, warmup=recipe.warmup, decay=recipe.decay)
-        for event in trainer.learn(step, loss, factor, metrics):
-            yield event
-            if isinstance(event, CheckpointSaved):
-                yield SamplesReady(step + 1, _samples(trainer.average.vqgan, images, recipe))
+        event = trainer.learn(step, loss, factor, metrics)
+        if event.is_saved:
+            _write_samples(run / f"samples-{event.step:06d}.png", trainer.average.vqgan, samples)
+        yield event
     trainer.finish()
 
 
@@ -310,19 +306,14 @@ def adversarial_loss(
         weight = factor * balance(reconstruction, fooled, vqgan.decoder.conv_out.weight)
         discriminator_loss = hinge(discriminator(crops), discriminator(decoded.detach()))
         loss = loss + weight * fooled + discriminator_loss
-    return loss, {
-        **metrics,
-        "fooled": fooled,
-        "discriminator": discriminator_loss,
-        "lambda": weight,
-    }
+    return loss, metrics | {"fooled": fooled, "discriminator": discriminator_loss, "lambda": weight}
 
 
 def colour_distance(a: Tensor, b: Tensor) -> Tensor:
     """Compute the difference in lightness and hue of small squares.
 
     Photographs vary much more in lightness than in hue. So the L1 loss hardly depends on hue, and a short training with it alone
-    gives grey pictures.
+    gives grey images.
     """
     means = F.avg_pool2d(a - b, _COLOUR_CELL)[:, None]
     return (COLOURS.to(a)[..., None, None] * means).sum(2).abs().mean()
@@ -337,16 +328,15 @@ def balance(reconstruction: Tensor, fooled: Tensor, last: Tensor) -> Tensor:
     return (norms[0] / (norms[1] + 1e-4)).clamp(0, _MAX_BALANCE).detach()
 
 
-@torch.no_grad()
-def _samples(average: VQGAN, images: LabelledImages, recipe: VqganRecipe) -> dict[str, np.ndarray]:
-    """Reconstruct a few fixed crops, and show them above the result."""
-    crops, labels = _crops(images, recipe, _SAMPLES, np.random.default_rng(recipe.seed))
-    pixels = pixels_of(torch.cat([crops, average(crops).clamp(-1, 1)], dim=2))
-    return {f"{label} {i}": pixels[i] for i, label in enumerate(labels)}
+def _write_samples(path: Path, vqgan: VQGAN, crops: Tensor) -> None:
+    """Write a row of crops above their reconstructions."""
+    rows = torch.stack([crops, vqgan(crops).clamp(-1, 1)])
+    pixels = ((rows + 1) * 127.5).round().byte().movedim(2, 4).numpy()
+    write_png(path, strip([list(row) for row in pixels]))
 
 
 class PatchDiscriminator(nn.Module):
-    """A PatchGAN discriminator (arXiv 1611.07004) with group norms, so that a picture's score does not depend on the batch.
+    """A PatchGAN discriminator (arXiv 1611.07004) with group norms, so that an image's score does not depend on the batch.
 
     Args:
         width: channels of the first layer, a multiple of 8. Each further layer has twice as many.
@@ -356,7 +346,7 @@ class PatchDiscriminator(nn.Module):
         super().__init__()
         parts: list[nn.Module] = []
         channels = 3
-        for index in range(_STRIDED_LAYERS):
+        for index in range(_DISCRIMINATOR_LAYERS):
             out = width * 2**index
             parts.append(nn.Conv2d(channels, out, 4, stride=2, padding=1))
             if index:

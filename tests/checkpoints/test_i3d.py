@@ -9,7 +9,6 @@ from torch import nn
 import torchscript
 from soundini.errors import ModelError
 from soundini.models.checkpoints.files import layout_of
-from soundini.models.checkpoints.formats import read_i3d
 from soundini_lab.metrics import I3D
 
 
@@ -34,9 +33,7 @@ def other_names(key):
 
 
 def same(path, state):
-    network = I3D()
-    read_i3d(path, network)
-    read = network.state_dict()
+    read = I3D.from_file(path).state_dict()
     return read.keys() == state.keys() and all(torch.equal(read[k], state[k]) for k in state)
 
 
@@ -77,7 +74,7 @@ def test_other_networks_are_refused_by_name(tmp_path, layout, state):
     path = tmp_path / "w.safetensors"
     save_file({"fc.weight": torch.ones(2)}, path)
     with pytest.raises(ModelError, match=r"w\.safetensors: these are not the weights of I3D"):
-        read_i3d(path, I3D())
+        I3D.from_file(path)
     save_file({**state, "logits.conv3d.bias": torch.ones(600)}, path)
     with pytest.raises(ModelError, match=r"size mismatch for logits\.conv3d\.bias"):
-        read_i3d(path, I3D())
+        I3D.from_file(path)

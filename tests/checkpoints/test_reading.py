@@ -14,7 +14,7 @@ import torchscript
 from soundini.base.files import file_hash
 from soundini.errors import ModelError
 from soundini.models import store
-from soundini.models.checkpoints.files import is_torchscript, read_checkpoint, read_torchscript
+from soundini.models.checkpoints.files import read_checkpoint
 
 
 class _Hostile:
@@ -104,7 +104,6 @@ def test_the_first_digits_of_a_hash_do_not_open_the_old_format(tmp_path, monkeyp
 
 def test_a_torchscript_archive_gives_the_state_dict(archive):
     path, state = archive
-    assert is_torchscript(path)
     read = read_checkpoint(path)
     assert read.keys() == state.keys()
     for key, value in state.items():
@@ -117,7 +116,7 @@ def test_code_of_a_torchscript_archive_is_not_even_parsed(archive, tmp_path):
     broken = _rewrite(
         path, tmp_path / "broken.pt", lambda n, data: b"!" if n.endswith(".py") else data
     )
-    assert read_torchscript(broken).keys() == state.keys()
+    assert read_checkpoint(broken).keys() == state.keys()
 
 
 def test_a_hostile_torchscript_pickle_is_refused_and_not_run(archive, tmp_path):
@@ -126,18 +125,18 @@ def test_a_hostile_torchscript_pickle_is_refused_and_not_run(archive, tmp_path):
     hostile = _rewrite(
         archive[0], tmp_path / "h.pt", lambda n, data: payload if n.endswith("data.pkl") else data
     )
-    with pytest.raises(ModelError, match=r"mkdir.*none of its code was run"):
+    with pytest.raises(ModelError, match="carries code"):
         read_checkpoint(hostile)
     assert not mark.exists()
 
 
 @pytest.mark.parametrize("name", ["eval", "getattr", "exec"])
 def test_builtins_are_refused_in_a_torchscript_archive(archive, tmp_path, name):
-    payload = f"cbuiltins\n{name}\n(S'1'\ntR.".encode()
+    payload = b"\x80\x02" + f"cbuiltins\n{name}\n)R.".encode("ascii")
     hostile = _rewrite(
         archive[0], tmp_path / "h.pt", lambda n, data: payload if n.endswith("data.pkl") else data
     )
-    with pytest.raises(ModelError, match=f"asks for builtins.{name}"):
+    with pytest.raises(ModelError, match="carries code"):
         read_checkpoint(hostile)
 
 
@@ -145,8 +144,17 @@ def test_tensors_that_reach_beyond_their_data_are_refused(archive, tmp_path):
     short = _rewrite(
         archive[0], tmp_path / "s.pt", lambda n, data: data[:4] if "/data/" in n else data
     )
-    with pytest.raises(ModelError, match="wrong size"):
+    with pytest.raises(ModelError, match="cannot be read"):
         read_checkpoint(short)
+
+
+def test_compressed_tensors_are_not_expanded(archive, tmp_path):
+    with zipfile.ZipFile(archive[0]) as old, zipfile.ZipFile(tmp_path / "c.pt", "w") as new:
+        for name in old.namelist():
+            kind = zipfile.ZIP_DEFLATED if "/data/" in name else zipfile.ZIP_STORED
+            new.writestr(name, old.read(name), kind)
+    with pytest.raises(ModelError, match="cannot be read"):
+        read_checkpoint(tmp_path / "c.pt")
 
 
 def test_modules_nested_without_end_are_refused(archive, tmp_path):
@@ -155,7 +163,7 @@ def test_modules_nested_without_end_are_refused(archive, tmp_path):
     endless = _rewrite(
         archive[0], tmp_path / "e.pt", lambda n, data: payload if n.endswith("data.pkl") else data
     )
-    with pytest.raises(ModelError, match="without end"):
+    with pytest.raises(ModelError, match="cannot be read"):
         read_checkpoint(endless)
 
 

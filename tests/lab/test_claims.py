@@ -9,7 +9,6 @@ from PIL import Image
 from scipy import stats
 
 import media_factory as make
-import paper_factory
 import small_judge
 from lawn import PERSON, WIDTH, parse_by_colour, view
 from soundini import SoundiniPipeline, load_preset
@@ -59,7 +58,7 @@ def test_a_claim_holds_only_if_it_is_certain_visible_and_in_its_direction(monkey
             return FIGURES | shown | {"probability": 0.02, "edited": shown["edited"] + 50}
         return FIGURES | shown | (ours if name in (AIDED, "changing") else {})
 
-    monkeypatch.setattr(claims, "shown_pictures", lambda _, figures: figures)
+    monkeypatch.setattr(claims, "stored_frames", lambda _, figures: figures)
     rows = claims.table({(c, name): result(c, name) for c in CASES for name in VARIANTS}, Path())
 
     def holds(words):
@@ -95,13 +94,20 @@ def test_a_frozen_film_is_steady_but_has_no_motion():
     assert flowing["motion"] == pytest.approx(20, rel=0.2)
 
 
-def test_each_kind_of_edit_is_measured_once(davis, home, tmp_path, monkeypatch):
-    paper_factory.import_tiny_clip(home)
-    pipe = SoundiniPipeline.from_pretrained()
-    pipe.config = config = pipe.config.replace(size=32, views__views=1, num_inference_steps=2)
+@pytest.fixture(scope="module")
+def pipe(installed):
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("SOUNDINI_HOME", str(installed))
+        pipe = SoundiniPipeline.from_pretrained()
+    pipe.config = pipe.config.replace(size=32, views__views=1, num_inference_steps=2)
+    return pipe
+
+
+def test_each_kind_of_edit_is_measured_once(davis, pipe, tmp_path, monkeypatch):
+    config = pipe.config
     examiner, case = Examiner(pipe, small_judge.small_judge(), tmp_path), davis_cases(davis)[2]
-    names = AIDED, f"{AIDED} without L_SG", PLAIN, "Blended Diffusion"
-    first = [examiner.task(case, name).finish() for name in names]
+    names = AIDED, f"{AIDED} without L_SG", PLAIN
+    first = [examiner.figures(case, name) for name in names]
     assert all(
         figures.keys() >= FIGURES.keys() - {"soft_motion", "loud_motion"} for figures in first
     )
@@ -111,12 +117,12 @@ def test_each_kind_of_edit_is_measured_once(davis, home, tmp_path, monkeypatch):
     assert not first[0]["misheard"]
     sounds.write_wav(tmp_path / "fire.wav", sounds.crackle(3))
     mislabelled = replace(case, recordings=(("sea", tmp_path / "fire.wav"),))
-    assert examiner.task(mislabelled, "source").finish()["misheard"]
+    assert examiner.figures(mislabelled, "source")["misheard"]
     no_sheep = replace(case, recordings=(("sheep", tmp_path / "fire.wav"),), other="sheep")
-    assert examiner.task(no_sheep, "other source").finish()["misheard"]
+    assert examiner.figures(no_sheep, "other source")["misheard"]
     assert isinstance(pipe.pack.denoiser, SlimDenoiser), "the baselines sample with this pack"
     monkeypatch.setattr(SoundiniPipeline, "__call__", None)
-    assert [examiner.task(case, name).finish() for name in names] == first
+    assert [examiner.figures(case, name) for name in names] == first
 
 
 def test_no_part_of_a_changing_sound_drowns_another():
@@ -134,13 +140,15 @@ def test_the_frames_fall_on_the_loudest_moment_of_a_recording(tmp_path):
         case.sound(x, 24)[: RATE // 4 - 1].reshape(2, -1).std(1) for x in ("steady", "swelling")
     )
     assert steady.min() > 0.1
-    assert 20 * np.log10(steady / swelling) == pytest.approx([claim_cases.SWELL, 0], abs=0.01)
+    assert 20 * np.log10(steady / swelling) == pytest.approx([claim_cases.SWELL_DB, 0], abs=0.01)
 
 
 @pytest.mark.parametrize("case", [CASES[0], CASES[2]])
 def test_the_loud_half_of_a_pushing_sound_is_the_one_that_is_measured_as_loud(case):
     levels = case.sound("pushing", claim_cases.STILL_FPS).reshape(2, -1).std(1)
-    assert 20 * np.log10(levels.max() / levels.min()) == pytest.approx(claim_cases.PUSH, abs=0.01)
+    assert 20 * np.log10(levels.max() / levels.min()) == pytest.approx(
+        claim_cases.PUSH_DB, abs=0.01
+    )
     steps = np.repeat(np.where(levels == levels.max(), 4, 0), 3).cumsum()
     still = np.stack([make.texture(96, 128)] * 6)
     edited = np.stack([np.roll(still[0], step, 1) for step in steps])
@@ -155,10 +163,7 @@ def test_one_loss_is_turned_off_at_a_time():
             assert other == replace(ours, off=claim_edits.WITHOUT[claim.other.split()[-1]])
 
 
-def test_the_baselines_get_the_stages_and_the_start_of_the_loop(davis, home, tmp_path, monkeypatch):
-    paper_factory.import_tiny_clip(home)
-    pipe = SoundiniPipeline.from_pretrained()
-    pipe.config = pipe.config.replace(size=32, views__views=1, num_inference_steps=2)
+def test_the_baselines_get_the_stages_and_the_start_of_the_loop(davis, pipe, tmp_path, monkeypatch):
     examiner, case = Examiner(pipe, small_judge.small_judge(), tmp_path), davis_cases(davis)[2]
     runs, loops = [], []
 
@@ -172,8 +177,8 @@ def test_the_baselines_get_the_stages_and_the_start_of_the_loop(davis, home, tmp
 
     monkeypatch.setattr("soundini.sampling.pipeline.pipeline_soundini.denoise_stages", recorded)
     monkeypatch.setattr(claim_edits, "Loop", recorded_loop)
-    monkeypatch.setitem(claim_edits._OF_BASELINES, "atlases__steps", 2)
-    figures = [examiner.task(case, name).finish() for name in (PLAIN, *claim_edits.BASELINES)]
+    monkeypatch.setitem(claim_edits._BASELINE_SETTINGS, "atlases__steps", 2)
+    figures = [examiner.figures(case, name) for name in (PLAIN, *claim_edits.BASELINES)]
     assert len({each["warp"] for each in figures}) == 4
     assert all(each["first_change"] > 1 for each in figures)
     ((stages, start),) = runs
@@ -270,14 +275,11 @@ def test_a_clip_with_a_pair_of_its_own_is_edited_where_both_sounds_belong(davis)
     assert np.array_equal(cases[1].sound("pair", 3), cases[0].sound("pair", 3))
 
 
-def test_with_the_true_classes_nothing_is_misheard(davis, home, tmp_path):
-    paper_factory.import_tiny_clip(home)
+def test_with_the_true_classes_nothing_is_misheard(davis, pipe, tmp_path):
     write_pair(davis / "changes/a", "1-rooster", "2-crickets")
-    pipe = SoundiniPipeline.from_pretrained()
-    pipe.config = pipe.config.replace(size=32, views__views=1, num_inference_steps=2)
     examiner, case = Examiner(pipe, small_judge.small_judge(), tmp_path), davis_cases(davis)[0]
     names = "fresh pair", "fresh pair with the true classes"
-    heard, told = (examiner.task(case, name).finish() for name in names)
+    heard, told = (examiner.figures(case, name) for name in names)
     assert (heard["misheard"], told["misheard"]) == (True, False)
     assert heard["last_change"] != told["last_change"]
 
@@ -310,7 +312,7 @@ def test_a_damaged_folder_is_refused_before_any_work(davis, capsys, damage, word
 def test_the_command_replaces_its_own_table_and_picture(davis, monkeypatch):
     def examine(self, case, variant):
         edited = np.full((2, 8, 8, 3), 255 * (variant == VARIANTS[AIDED]), np.uint8)
-        return FIGURES | {"shown": {"edited": edited, "region": np.ones((2, 8, 8), bool)}}
+        return FIGURES, {"edited": edited, "region": np.ones((2, 8, 8), bool)}
 
     pipe = SimpleNamespace(
         config=PipelineConfig(), to=lambda _: pipe, set_progress_bar_config=lambda **_: None
@@ -325,7 +327,7 @@ def test_the_command_replaces_its_own_table_and_picture(davis, monkeypatch):
     assert main(command) == main(command) == 0
     for claim in claims.CLAIMS:
         assert (claim.words in page.read_text()) == (
-            VARIANTS[claim.ours].course not in ("other", "pair")
+            VARIANTS[claim.ours].scenario not in ("other", "pair")
         )
     assert "paper --run FOLDER --data DATA`: 3 cases" in page.read_text()
     assert "| real surf |" in page.read_text()

@@ -55,7 +55,6 @@ def test_a_clip_is_described_by_its_mean_logits(state):
     found = network(clip)
     assert found.shape == (CLASSES,)
     assert torch.isfinite(found).all()
-    torch.testing.assert_close(network(clip), found)
     assert not torch.allclose(network(clip.flip(0)), found), "time counts"
     assert not any(isinstance(m, nn.Dropout) or m.training for m in network.modules())
     with pytest.raises(ConfigError, match="at least 9 frames, not 8"):

@@ -26,10 +26,13 @@ def test_every_class_has_sentences():
 @pytest.mark.parametrize("size", [(224, 224), (64, 96), (300, 200)])
 def test_it_gives_probabilities_for_pictures_of_any_size(size):
     frames = to_model(pictures(3, *size), Box(0, 0, size[1], size[0]), size)
-    probabilities = small_judge()(frames)
+    judge = small_judge()
+    probabilities = judge.probabilities(judge.likeness(frames))
     assert probabilities.shape == (3, len(CLASSES))
     torch.testing.assert_close(probabilities.sum(1), torch.ones(3))
-    torch.testing.assert_close(small_judge()(frames[1:2])[0], probabilities[1])
+    torch.testing.assert_close(
+        judge.probabilities(judge.likeness(frames[1:2]))[0], probabilities[1]
+    )
 
 
 def test_a_region_is_judged_by_its_square_only():

@@ -7,95 +7,52 @@ import torch
 
 from kept_detail import detail_kept
 from soundini_lab.metrics import (
-    FidelityMeter,
-    MotionMeter,
+    WeightedMean,
     bootstrap_interval,
     frechet_distance,
-    kernel_distance,
     peak_alignment,
+    psnr,
+    ssim_map,
 )
 
 
-def pictures(seed, count=2, size=(24, 32)):
-    return torch.rand(count, 3, *size, generator=torch.Generator().manual_seed(seed))
+def image(seed):
+    return np.random.default_rng(seed).random((24, 32, 3), np.float32)
 
 
-def measured(source, edited, weight):
-    meter = FidelityMeter()
-    meter.add(source, edited, weight)
-    return meter
-
-
-def test_changes_without_weight_do_not_affect_psnr_or_distant_ssim():
-    source = pictures(0)
-    edited = source.clone()
-    edited[..., :10] = 1 - edited[..., :10]
-    weight = torch.ones(2, 1, 24, 32)
-    weight[..., :10] = 0
-    assert measured(source, edited, weight).psnr == math.inf
-    assert measured(source, edited, weight).ssim < 1  # its window reaches over the edge
-    weight[..., : 10 + 5] = 0
-    assert measured(source, edited, weight).ssim == pytest.approx(1)
-
-
-def test_psnr_includes_all_weighted_pixels():
-    source, edited = pictures(0), pictures(1)
-    weight = (torch.rand(2, 1, 24, 32, generator=torch.Generator().manual_seed(2)) > 0.5).float()
-    inside = weight.expand(2, 3, 24, 32).bool().numpy()
-    squares = (source.numpy() - edited.numpy())[inside].astype(np.float64) ** 2
-    meter = measured(source, edited, weight)
-    assert meter.psnr == pytest.approx(-10 * math.log10(squares.mean()))
+def test_a_change_affects_ssim_up_to_five_pixels_beyond_its_edge():
+    edited = image(0)
+    edited[:, :10] = 1 - edited[:, :10]
+    ssim = ssim_map(image(0), edited)
+    assert ssim[:, 10].mean() < 0.9
+    np.testing.assert_allclose(ssim[:, 10 + 5 :], 1, rtol=1e-5)
 
 
 def test_ssim_of_a_pixel_is_the_published_formula():
     """Compare with the weighted moments of the window of 11 pixels around it."""
-    source, edited = pictures(0, 1), pictures(1, 1)
-    weight = torch.zeros(1, 1, 24, 32)
-    weight[..., 9, 14] = 1
     line = np.exp(-(np.arange(-5, 6) ** 2) / (2 * 1.5**2))
     window = np.outer(line, line).ravel() / line.sum() ** 2
     found = []
-    for a, b in zip(*(x[0, :, 4:15, 9:20].double().numpy() for x in (source, edited)), strict=True):
-        covered = np.cov(a.ravel(), b.ravel(), aweights=window, ddof=0)
-        mean_a, mean_b = window @ a.ravel(), window @ b.ravel()
+    for channel in range(3):
+        a, b = (image(seed)[4:15, 9:20, channel].astype(float).ravel() for seed in (0, 1))
+        covered = np.cov(a, b, aweights=window, ddof=0)
+        mean_a, mean_b = window @ a, window @ b
         light = (2 * mean_a * mean_b + 1e-4) / (mean_a**2 + mean_b**2 + 1e-4)
         found.append(light * (2 * covered[0, 1] + 9e-4) / (np.trace(covered) + 9e-4))
-    assert measured(source, edited, weight).ssim == pytest.approx(np.mean(found), rel=1e-4)
+    assert ssim_map(image(0), image(1))[9, 14] == pytest.approx(np.mean(found), rel=1e-4)
 
 
-def test_chunks_do_not_change_the_result():
-    source, edited, weight = pictures(0, 4), pictures(1, 4), torch.ones(4, 1, 24, 32)
-    whole = measured(source, edited, weight)
-    parts = FidelityMeter()
-    for part in (slice(0, 1), slice(1, 4)):
-        parts.add(source[part], edited[part], weight[part])
-    assert parts.psnr == pytest.approx(whole.psnr)
-    assert parts.ssim == pytest.approx(whole.ssim)
+def test_psnr_is_infinite_without_an_error_and_missing_without_pixels():
+    assert [psnr(error) for error in (1e-3, 0, None)] == [pytest.approx(30), math.inf, None]
 
 
-def test_without_weighted_pixels_there_is_no_figure():
-    meter = measured(pictures(0), pictures(1), torch.zeros(2, 1, 24, 32))
-    assert meter.psnr is None
-    assert meter.ssim is None
-
-
-def test_motion_is_the_mean_difference_from_the_sources_flow():
-    source = torch.randn(2, 2, 5, 7, generator=torch.Generator().manual_seed(0))
-    meter = MotionMeter()
-    meter.add(source, source + torch.tensor([3.0, -4.0]).view(1, 2, 1, 1), torch.ones(2, 1, 5, 7))
-    assert meter.mean == pytest.approx(5, rel=1e-5)
-    meter.add(source, source, torch.ones(2, 1, 5, 7))
-    assert meter.mean == pytest.approx(2.5, rel=1e-5)
-
-
-def test_pixels_without_weight_may_be_infinite():
-    meter = MotionMeter()
-    assert meter.mean is None
-    edited, weight = torch.zeros(1, 2, 2, 2), torch.ones(1, 1, 2, 2)
-    edited[..., 0, 0], weight[..., 0, 0] = torch.nan, 0
-    edited[0, :, 1, 1] = torch.tensor([0.6, 0.8])
-    meter.add(torch.zeros(1, 2, 2, 2), edited, weight)
-    assert meter.mean == pytest.approx(1 / 3)
+def test_a_mean_is_over_all_frames_and_ignores_pixels_without_weight():
+    mean = WeightedMean()
+    mean.add(torch.ones(3), torch.zeros(3))
+    assert mean.value is None
+    mean.add(torch.tensor([torch.nan, 1, 4]), torch.tensor([0, 1, 0.5]))
+    mean.add(torch.zeros(3), torch.full([3], 0.5))
+    assert mean.value == pytest.approx(1)
 
 
 def drawn(count, features, seed, shift=0.0, scale=1.0):
@@ -119,24 +76,6 @@ def test_frechet_distance_is_zero_for_equal_sets_and_grows_with_a_shift():
     assert frechet_distance(a, a) == pytest.approx(0, abs=1e-8)
     assert frechet_distance(a, a + 2) == pytest.approx(30 * 4)
     assert frechet_distance(a.float(), drawn(9, 30, 1).float()) > 0
-
-
-def test_kernel_distance_is_the_sum_over_pairs():
-    rng = np.random.default_rng(0)
-    a, b = rng.normal(size=(7, 5)), rng.normal(0.5, 1, size=(9, 5))
-
-    def k(x, y):
-        return (float(np.dot(x, y)) / 5 + 1) ** 3
-
-    def mean(pairs):
-        values = [k(x, y) for x, y in pairs]
-        return sum(values) / len(values)
-
-    expected = mean([(x, y) for i, x in enumerate(a) for j, y in enumerate(a) if i != j])
-    expected += mean([(x, y) for i, x in enumerate(b) for j, y in enumerate(b) if i != j])
-    expected -= 2 * mean([(x, y) for x in a for y in b])
-    found = kernel_distance(torch.from_numpy(a), torch.from_numpy(b))
-    assert found == pytest.approx(expected, rel=1e-9)
 
 
 def test_a_tint_keeps_detail_and_noise_loses_it():

@@ -23,11 +23,11 @@ def test_it_learns_and_resumes_exactly():
         return loss.item()
 
     layer = nn.Conv2d(32, 32, 3, padding=1)
-    optimizer = Muon([(layer, 0.02)], beta2=0.99)
+    optimizer = Muon(layer, 0.02)
     losses = [learn(layer, optimizer) for _ in range(10)]
     assert losses[-1] < losses[0] / 2
     twin = copy.deepcopy(layer)
-    resumed = Muon([(twin, 0.02)], beta2=0.99)
+    resumed = Muon(twin, 0.02)
     resumed.load_state_dict(copy.deepcopy(optimizer.state_dict()))
     for _ in range(2):
         assert learn(twin, resumed) == learn(layer, optimizer)

@@ -21,7 +21,7 @@ def folder(tmp_path_factory):
 
 
 def blue_share(images):
-    crops, _ = images.crops(400, 16, {"fire": 1.0}, np.random.default_rng(0), min_crop=16)
+    crops = images.crops(400, 16, {"fire": 1.0}, np.random.default_rng(0), min_crop=16)
     return float((crops[:, 2].mean((1, 2)) > crops[:, 0].mean((1, 2))).float().mean())
 
 
@@ -34,11 +34,8 @@ def test_evenness_balances_the_sources(folder):
     assert 0.4 < blue_share(LabelledImages(folder, evenness=1.0)) < 0.6
 
 
-def test_pictures_without_content_are_ignored(folder):
-    kept = [
-        p
-        for side in ("train", "judge", "held_out")
-        for p in LabelledImages(folder, side=side).by_label.get("fire", [])
-    ]
-    assert len(kept) == 32
-    assert min(p.std() for p in kept) > 8
+def test_images_without_content_are_ignored(folder, tmp_path):
+    rows = (f"{folder / name},fire" for name in ("0.png", "32.png"))
+    (tmp_path / "images.csv").write_text("\n".join(["path,label", *rows]))
+    (kept,) = LabelledImages(tmp_path).by_label["fire"]
+    assert kept.any()

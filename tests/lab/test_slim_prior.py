@@ -3,6 +3,7 @@ import json
 import numpy as np
 import pytest
 import torch
+from PIL import Image, ImageOps
 from safetensors.torch import load_file
 
 import media_factory as make
@@ -16,6 +17,7 @@ from soundini.models.config import slim_folder
 from soundini.models.packs.priors import load_denoiser
 from soundini.models.priors.adm import WEIGHTS_FILE
 from soundini_lab.data import known_labels
+from soundini_lab.loop import ONE_PROCESS
 from soundini_lab.photographs import LabelledImages
 from soundini_lab.recipes import SlimRecipe, load_train_recipe
 from soundini_lab.slim_prior import (
@@ -54,16 +56,21 @@ def test_a_resumed_run_gives_the_same_bits_and_leaves_the_global_random_state(da
     assert torch.equal(torch.get_rng_state(), before)
 
 
-def test_it_learns_to_denoise_pictures_that_it_has_not_seen(data, tmp_path):
+def test_it_learns_to_denoise_pictures_that_it_has_not_seen(data, tmp_path, tmp_path_factory):
     crops = {"sizes": {16: 1.0}, "late": 0, "weights": {"fire": 1.0}}
-    recipe = SlimRecipe(steps=30, batch=8, lr=3e-3, warmup=2, widths=(32,), depths=(1,), **crops)
+    recipe = SlimRecipe(
+        steps=30, batch=8, lr=3e-3, warmup=2, widths=(32,), depths=(1,), dtype="float32", **crops
+    )
     prior, rng = new_slim_prior(recipe), np.random.default_rng(0)
-    held_out = LabelledImages(data, side="held_out")
+    make.write_pictures(other := tmp_path_factory.mktemp("other"), {"fire": (1, 0.3, 0)}, 48)
+    for path in other.rglob("*.*g"):
+        ImageOps.flip(Image.open(path)).save(path)
+    held_out = LabelledImages(other)
     unseen = with_noise(
         prior.schedule, [held_out.patch(recipe.weights, 16, rng) for _ in range(32)], rng
     )
     before = slim_loss(prior, unseen, recipe.blotches).item()
-    losses_of(train_slim_prior(prior, LabelledImages(data), recipe, tmp_path), None)
+    losses_of(train_slim_prior(prior, LabelledImages(data), recipe, tmp_path, ONE_PROCESS), None)
     assert slim_loss(prior, unseen, recipe.blotches).item() < 0.8 * before
 
 

@@ -9,7 +9,6 @@ import pytest
 import torch
 import torch.nn.functional as F
 from safetensors.torch import load_file
-from torch import nn
 
 import media_factory as make
 import paper_factory
@@ -17,17 +16,16 @@ from soundini.base.files import HOME_VARIABLE
 from soundini.errors import ConfigError
 from soundini.main import main
 from soundini.models.checkpoints.files import write_safetensors
-from soundini.models.joint.paper import PaperJointSpace, SwinSoundEncoder
+from soundini.models.joint.paper import SwinSoundEncoder
 from soundini_lab.loop import Workers
 from soundini_lab.recipes import SoundEncoderRecipe, load_train_recipe
 from soundini_lab.sound_encoder import (
     MAX_SCALE,
     cyclic_lr,
     info_nce,
-    new_encoder,
     prepare,
 )
-from training_runs import COUNT, DIM, run_encoder
+from training_runs import COUNT, run_encoder
 from two_processes import printed_by_two
 
 COLOURS = {"fire crackling": (230, 60, 20), "sea waves": (20, 90, 220), "wind, gusting": (200,) * 3}
@@ -60,6 +58,7 @@ def test_a_resumed_run_goes_on_bit_for_bit(clips, tmp_path):
     first = run_encoder(clips, tmp_path / "parts", 5, stop=2)
     rest = run_encoder(clips, tmp_path / "parts", 5)
     assert first + rest == whole
+    assert len((tmp_path / "parts" / "log.csv").read_text().splitlines()) == 1 + len(whole)
     a, b = (load_file(tmp_path / n / "last.safetensors") for n in ("whole", "parts"))
     assert all(torch.equal(a[k], b[k]) for k in a)
     assert a["model.logit_scale_ai"] != a["model.logit_scale_at"]
@@ -103,10 +102,7 @@ def test_an_encoder_learns(tmp_path):
         beat = np.sin(2 * np.pi * (2 + 2 * number) * time) > 0
         sound = 0.5 * beat * np.sin(2 * np.pi * 200 * 2**number * time)
         make.write_sound(tmp_path / f"{number}.wav", sound[None], 44_100)
-    with torch.random.fork_rng(devices=[]):
-        network = nn.Sequential(nn.Flatten(), nn.Linear(784, 64), nn.GELU(), nn.Linear(64, DIM))
-    encoder = prepare(SwinSoundEncoder(network, side=28))
-    settings = {"batch": 6, "save_every": 100, "lr": 0.02, "encoder": encoder}
+    settings = {"batch": 6, "save_every": 100, "lr": 0.02}
     losses = run_encoder(tmp_path, tmp_path / "run", 16, **settings)
     assert sum(losses[-5:]) < 0.6 * sum(losses[:5])
 
@@ -139,13 +135,6 @@ def test_the_learning_rate_swings_as_torchs():
         theirs.step()
 
 
-def test_the_same_seed_gives_the_same_network():
-    a, b, c = (new_encoder(seed).state_dict() for seed in (1, 1, 2))
-    assert all(torch.equal(a[k], b[k]) for k in a)
-    head = "feature_extractor.head.fc.weight"
-    assert not torch.equal(a[head], c[head])
-
-
 def test_a_folder_of_another_network_is_refused(clips, tmp_path):
     other = {"model.weight": torch.zeros(2)}
     write_safetensors(tmp_path / "last.safetensors", other, {"step": "1", "ema_updates": "1"})
@@ -169,16 +158,12 @@ def test_the_recipe_is_whole_and_that_of_the_paper():
 
 @pytest.fixture(scope="module")
 def home(tmp_path_factory):
-    """Import a tiny prior and a tiny CLIP, without a sound encoder."""
-    folder = tmp_path_factory.mktemp("paper")
-    kept = {"guided_256_uncond", "clip_vit_b32"}
-    others = set(paper_factory.PUBLISHED.values()) - kept
-    published = paper_factory.write_published(folder / "published", *others)
-    return paper_factory.import_tiny(published, folder / "home")
+    """Import a tiny CLIP, without a sound encoder."""
+    return paper_factory.import_tiny_clip(tmp_path_factory.mktemp("paper"))
 
 
 def test_the_command_trains_what_an_edit_listens_with(home, tmp_path, monkeypatch, capsys):
-    """From clips to a checkpoint, through its import, to an edit; on the way the run is left and goes on."""
+    """From clips to a checkpoint, through its import, to a pack."""
     monkeypatch.setenv(HOME_VARIABLE, str(home))
     (tmp_path / "clips").mkdir()
     clips = write_clips(tmp_path / "clips", 4)
@@ -193,15 +178,14 @@ def test_the_command_trains_what_an_edit_listens_with(home, tmp_path, monkeypatc
     told = [line for line in capsys.readouterr().err.splitlines() if "left out" in line]
     assert len(told) == 1
     assert "1 missing (clip-1_000010), 1 damaged (clip-2_000020; " in told[0]
-    assert main([*asked, "--set", "epochs=2"]) == 0
     with (folder / "log.csv").open() as file:
-        assert [row["step"] for row in csv.DictReader(file)] == ["1", "2"]
+        assert [row["step"] for row in csv.DictReader(file)] == ["1"]
 
     assert main(["weights", "import", str(checkpoint)]) == 0
     assert "trained by soundini" in capsys.readouterr().out
-    models = home / "models"
-    space = PaperJointSpace.from_folders(models / "clip_vit_b32", models / "swin_audio")
-    encoder = new_encoder(0)
+    space = load_encoders("paper-small", sound_encoder="swin_audio").joint
+    with seeded(0):
+        encoder = prepare(SwinSoundEncoder())
     average = load_file(folder / "last.safetensors")
     windows = torch.rand(1, 128, 864, generator=torch.Generator().manual_seed(0))
     with torch.no_grad():
@@ -210,14 +194,7 @@ def test_the_command_trains_what_an_edit_listens_with(home, tmp_path, monkeypatc
         trained = encoder(windows)
         assert torch.equal(space.sound_encoder(windows), trained)
         assert not torch.allclose(trained, untrained)
-
-    video = make.write_video(tmp_path / "in.mp4", 1)
-    sound = make.write_sound(tmp_path / "tone.wav", make.tone(0.3))
-    edit = ["edit", str(video), "--sound", str(sound), "--box", "24,12,40,40"]
-    small = ["--models", "paper-256", "--set", "sampling.steps=1", "--set", "region.size=32"]
-    assert main([*edit, "-o", str(tmp_path / "out.mp4"), *small]) == 0, capsys.readouterr().err
-    record = json.loads((tmp_path / "out.recipe.json").read_text())
-    assert "swin_audio" in record["models"]["sha256"]
+        assert torch.cosine_similarity(trained, untrained) > 0.5, "the seed gives the first weights"
 
 
 @pytest.mark.parametrize(

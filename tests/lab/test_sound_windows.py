@@ -13,7 +13,7 @@ from soundini_lab.sound_encoder import (
     training_window,
 )
 
-MASKS = {"masks": 2, "max_frequency": 0.15, "max_time": 0.3}
+MASKS = SoundEncoderRecipe(masks=2, max_frequency=0.15, max_time=0.3)
 
 
 @pytest.mark.parametrize("seconds", [3, 12])
@@ -32,7 +32,7 @@ def test_blanked_parts_are_bands_and_spans_within_their_share():
     windows = torch.ones(128, 864)
     shares = []
     for seed in range(50):
-        out = spec_augment(windows, np.random.default_rng(seed), **MASKS)
+        out = spec_augment(windows, np.random.default_rng(seed), MASKS)
         bands, spans = (out == 0).all(1), (out == 0).all(0)
         assert torch.equal(out == 0, bands[:, None] | spans[None])
         shares.append((bands.float().mean(), spans.float().mean()))
@@ -40,7 +40,7 @@ def test_blanked_parts_are_bands_and_spans_within_their_share():
     assert 0.1 < bands.max() <= 2 * 0.15
     assert 0.2 < spans.max() <= 2 * 0.3
     assert torch.equal(windows, torch.ones(128, 864))
-    nothing = spec_augment(windows, np.random.default_rng(0), **MASKS | {"masks": 0})
+    nothing = spec_augment(windows, np.random.default_rng(0), MASKS.replace(masks=0))
     assert torch.equal(nothing, windows)
 
 

@@ -17,7 +17,7 @@ from soundini_lab import peak_memory
 from soundini_lab.peak_memory import watch_memory
 from soundini_lab.recipes import read_settings
 from soundini_lab.suite import (
-    LEAD,
+    LEAD_SECONDS,
     Suite,
     SuiteClip,
     load_suite,
@@ -151,16 +151,19 @@ def share(samples, frequency):
 
 def test_one_sound_becomes_the_other_only_during_the_clip():
     turned = turning_sound(tone(440, 3, level=0.9), tone(3000, 20, level=0.05), 2.0)
-    assert turned.samples.shape[1] == round((2 * LEAD + 2) * RATE)
+    assert turned.samples.shape[1] == round((2 * LEAD_SECONDS + 2) * RATE)
     assert turned.peak == pytest.approx(0.9, abs=1e-4)
 
     def at(second):
         first = round(second * RATE)
         return turned.samples[0, first : first + RATE // 4]
 
-    seen = [share(at(t), 3000) for t in (1, LEAD - 0.3, LEAD + 0.9, LEAD + 2.1, LEAD + 5)]
+    seen = [
+        share(at(t), 3000)
+        for t in (1, LEAD_SECONDS - 0.3, LEAD_SECONDS + 0.9, LEAD_SECONDS + 2.1, LEAD_SECONDS + 5)
+    ]
     assert seen == pytest.approx([0, 0, 0.5, 1, 1], abs=0.08)
-    loud = [np.square(at(t)).mean() for t in (1, LEAD + 0.9, LEAD + 4)]
+    loud = [np.square(at(t)).mean() for t in (1, LEAD_SECONDS + 0.9, LEAD_SECONDS + 4)]
     assert loud == pytest.approx([loud[0]] * 3, rel=0.1), "equal power"
 
 
@@ -173,7 +176,7 @@ def test_it_is_as_long_as_the_edited_frames(tmp_path):
     for out in ("one.wav", "two.wav"):
         write_turning(tmp_path / out, files, video, 6)
     turned = load_sound(tmp_path / "one.wav")
-    assert turned.duration == pytest.approx(2 * LEAD + 6 / 24, abs=1e-3)
+    assert turned.duration == pytest.approx(2 * LEAD_SECONDS + 6 / 24, abs=1e-3)
     assert (tmp_path / "one.wav").read_bytes() == (tmp_path / "two.wav").read_bytes()
 
 

@@ -1,6 +1,7 @@
 """The same batch gives the same losses with any number of processes."""
 
 import json
+import shlex
 import shutil
 from pathlib import Path
 
@@ -35,20 +36,7 @@ def test_two_processes_train_as_one(sounds, tmp_path):
 
 def test_the_torchrun_command_of_the_docs_works():
     """Without the two dashes, torchrun would take ``--run`` as its own option."""
-    words = [
-        "--nproc-per-node",
-        "2",
-        "-m",
-        "--",
-        "soundini",
-        "train",
-        "prior",
-        "DATA",
-        "--run",
-        "FOLDER",
-        "-o",
-        "PRIOR",
-    ]
+    words = shlex.split("--nproc-per-node 2 -m -- soundini train prior DATA --run FOLDER -o PRIOR")
     taken = parse_args(words)
     assert taken.training_script == "soundini"
     assert taken.training_script_args == words[5:]

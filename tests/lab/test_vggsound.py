@@ -1,7 +1,7 @@
 import pytest
 
 from soundini.errors import MediaError
-from soundini_lab.sound_encoder import VggSoundClip, find_files, read_manifest
+from soundini_lab.sound_encoder import VggSoundClip, find_clips, read_manifest
 
 
 def manifest(folder, text):
@@ -38,13 +38,13 @@ def test_a_list_that_is_none_is_told_in_one_line(tmp_path, text, says):
 
 
 def test_files_are_found_wherever_they_lie_under_the_folder(tmp_path):
-    clips = [VggSoundClip(name, 5, "rain") for name in "cab"]
+    path = manifest(tmp_path, "".join(f"{name},5,rain,train\n" for name in "cab"))
     for name in ("video/a_000005.mp4", "audio/a_000005.wav", "b_000005.WEBM", "c_000005.wav"):
         (tmp_path / name).parent.mkdir(exist_ok=True)
         (tmp_path / name).touch()
-    (a, b), missing = find_files(clips, tmp_path)
+    a, b, c = find_clips(path, tmp_path)
     assert (a.video, a.sound) == (tmp_path / "video/a_000005.mp4", tmp_path / "audio/a_000005.wav")
     assert b.video == b.sound == tmp_path / "b_000005.WEBM"
-    assert missing == [clips[0]]  # a sound alone has no picture
+    assert c == VggSoundClip("c", 5, "rain")  # a sound alone has no frame
     with pytest.raises(MediaError, match="no folder"):
-        find_files(clips, tmp_path / "nowhere")
+        find_clips(path, tmp_path / "nowhere")

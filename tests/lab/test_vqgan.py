@@ -7,7 +7,7 @@ from safetensors.torch import load_file
 
 from soundini.main import main
 from soundini.models.perceptual import ImageNetDistance
-from soundini.models.vqgan import build_vqgan, load_vqgan
+from soundini.models.vqgan import VQGANConfig, build_vqgan, load_vqgan
 from soundini_lab.photographs import LabelledImages
 from soundini_lab.recipes import VqganRecipe, load_train_recipe
 from soundini_lab.vqgan import (
@@ -15,9 +15,8 @@ from soundini_lab.vqgan import (
     PatchDiscriminator,
     adversarial_loss,
     balance,
-    begin_vqgan,
     hinge,
-    shape_of,
+    new_vqgan,
     train_vqgan,
 )
 from training_runs import losses_of
@@ -27,6 +26,7 @@ WEIGHTS = {"fire": 0.4, "sea": 0.2, "underwater": 0.3, "generic": 0.1}
 SMALL = {"ch": 8, "ch_mult": (1, 2, 2), "n_embed": 32, "embed_dim": 4, "discriminator_width": 8}
 RECIPE = VqganRecipe(
     **SMALL,
+    dtype="float32",
     steps=6,
     batch=4,
     size=32,
@@ -38,17 +38,16 @@ RECIPE = VqganRecipe(
     save_every=3,
     weights=WEIGHTS,
 )
+CONFIG = VQGANConfig(8, (1, 2, 2), 1, (), 16, 4, 32, resolution=32, norm_groups=2, unit_codes=True)
 
 
 def run(data, folder, recipe=RECIPE, stop=None):
-    vqgan = build_vqgan(shape_of(recipe))
+    vqgan = build_vqgan(CONFIG)
     return losses_of(train_vqgan(vqgan, LabelledImages(data), recipe, folder), stop)
 
 
 def two_networks():
-    return AdversarialVQGAN(build_vqgan(shape_of(RECIPE)), PatchDiscriminator(8)).requires_grad_(
-        True
-    )
+    return AdversarialVQGAN(build_vqgan(CONFIG), PatchDiscriminator(8)).requires_grad_(True)
 
 
 def crops():
@@ -140,10 +139,10 @@ def test_it_starts_by_reproducing_the_colours_of_cells(data):
     """Without any training step, new pictures are reconstructed in their colours."""
     recipe = RECIPE.model_copy(update={"ch": 16, "embed_dim": 8})
     images = LabelledImages(data)
-    vqgan = begin_vqgan(images, recipe)
-    again = begin_vqgan(images, recipe).state_dict()
+    vqgan = new_vqgan(images, recipe)
+    again = new_vqgan(images, recipe).state_dict()
     assert all(torch.equal(value, again[key]) for key, value in vqgan.state_dict().items())
-    seen, _ = images.crops(16, 32, WEIGHTS, np.random.default_rng(9), min_crop=32)
+    seen = images.crops(16, 32, WEIGHTS, np.random.default_rng(9), min_crop=32)
     means = seen.mean((2, 3))
     drawn = vqgan.decode(vqgan.encode(seen)).mean((2, 3))
     assert (drawn - means).abs().mean() < 0.25 * (means.mean(0) - means).abs().mean()

@@ -9,10 +9,11 @@ from pathlib import Path
 
 import torch
 import torch.nn.functional as F
-from timm.models.swin_transformer import SwinTransformer
+from torch import nn
 
 from soundini.models.joint.paper import SwinSoundEncoder
-from soundini_lab.loop import CheckpointSaved, TrainStep, Workers
+from soundini.models.state_files import seeded
+from soundini_lab.loop import ONE_PROCESS, Workers
 from soundini_lab.photographs import LabelledImages
 from soundini_lab.recipes import SlimRecipe, SoundEncoderRecipe
 from soundini_lab.slim_prior import new_slim_prior, train_slim_prior
@@ -23,9 +24,9 @@ COUNT = 6
 DIM = 24
 
 
-def run_prior(data, folder, stop=None, workers=Workers()):  # noqa: B008 -- frozen
+def run_prior(data, folder, stop=None, workers=ONE_PROCESS):
     crops = {"sizes": {16: 1.0}, "late_sizes": {32: 1.0}, "weights": {"fire": 1.0, "sea": 1.0}}
-    recipe = SlimRecipe(steps=4, batch=8, warmup=2, save_every=2, **crops)
+    recipe = SlimRecipe(steps=4, batch=8, warmup=2, save_every=2, dtype="float32", **crops)
     images = LabelledImages(Path(data))
     return losses_of(
         train_slim_prior(new_slim_prior(recipe), images, recipe, folder, workers), stop
@@ -37,26 +38,16 @@ def made_up_targets(clips):
     paths = sorted(p for p in Path(clips).iterdir() if p.suffix in (".mp4", ".wav"))
     files = [VggSoundClip(p.stem, 0, "", p, p) for p in paths[:COUNT]]
     drawn = torch.randn(2, len(files), DIM, generator=torch.Generator().manual_seed(0))
-    return ClipTargets(files, *F.normalize(drawn, dim=-1), {})
+    return ClipTargets(files, *F.normalize(drawn, dim=-1))
 
 
 def small_encoder():
-    with torch.random.fork_rng(devices=[]):
-        torch.manual_seed(0)  # in fork_rng
-        network = SwinTransformer(
-            img_size=28,
-            patch_size=4,
-            in_chans=1,
-            num_classes=DIM,
-            embed_dim=16,
-            depths=(2,),
-            num_heads=(2,),
-            window_size=7,
-        )
+    with seeded(0):
+        network = nn.Sequential(nn.Flatten(), nn.Linear(784, 64), nn.GELU(), nn.Linear(64, DIM))
     return prepare(SwinSoundEncoder(network, side=28))
 
 
-def run_encoder(clips, folder, epochs=3, stop=None, workers=Workers(), encoder=None, **settings):  # noqa: B008 -- frozen
+def run_encoder(clips, folder, epochs=3, stop=None, workers=ONE_PROCESS, encoder=None, **settings):
     recipe = SoundEncoderRecipe(
         epochs=epochs, **{"batch": 4, "save_every": 2, "max_lr": 0.02} | settings
     )
@@ -68,9 +59,8 @@ def run_encoder(clips, folder, epochs=3, stop=None, workers=Workers(), encoder=N
 def losses_of(events, stop):
     losses = []
     for event in events:
-        if isinstance(event, TrainStep):
-            losses.append(event.loss)
-        if isinstance(event, CheckpointSaved) and event.step == stop:
+        losses.append(event.loss)
+        if event.is_saved and event.step == stop:
             break
     return losses
 

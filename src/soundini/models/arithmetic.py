@@ -1,4 +1,4 @@
-"""Choose the precision and the memory layout of sampling on a device."""
+"""Choose the floating-point type and the memory layout in which the diffusion model runs on a device."""
 
 import re
 

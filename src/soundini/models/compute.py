@@ -1,4 +1,4 @@
-"""Choose the device."""
+"""Choose the device on which networks run, and find out whether it is fast in bfloat16."""
 
 from functools import cache
 
@@ -25,7 +25,7 @@ def pick_device(name: str = "auto", setting: str = "compute.device") -> torch.de
 
 @cache
 def cuda_fault() -> str:
-    """Return in torch's words why it cannot compute on the GPU; empty if it can.
+    """Return torch's reason why it cannot compute on the GPU, or an empty text if it can.
 
     Each torch needs a recent enough driver, and lacks kernels for old GPUs. Only a trial shows the latter.
     """
@@ -42,14 +42,14 @@ def cuda_fault() -> str:
 def round_matrices(network: torch.nn.Module) -> None:
     """Store in bfloat16 the weights that autocast would convert at each call.
 
-    The others are copied too, so that a mapped file can leave memory.
+    The other weights are copied too, so that a mapped file can leave memory.
     """
-    layers = torch.nn.Linear, torch.nn.Conv2d, torch.nn.MultiheadAttention
     for module in network.modules():
         for name, buffer in [*module.named_buffers(recurse=False)]:
             setattr(module, name, buffer.clone())
-        for weights in module.parameters(recurse=False):
-            is_matrix = isinstance(module, layers) and weights.ndim > 1
+        is_layer = isinstance(module, torch.nn.Linear | torch.nn.Conv2d)
+        for name, weights in module.named_parameters(recurse=False):
+            is_matrix = (is_layer and name == "weight") or name == "in_proj_weight"
             weights.data = weights.to(torch.bfloat16 if is_matrix else weights.dtype, copy=True)
 
 

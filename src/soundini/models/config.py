@@ -1,4 +1,7 @@
-"""Read ``pack.json``, the description of a model pack."""
+"""Read ``pack.json``, and find the weights that come with soundini. This needs no torch.
+
+A *pack* is the set of networks for an edit. A user's pack is a folder, whose ``pack.json`` names it and can change presets.
+"""
 
 from collections.abc import Mapping
 from importlib import resources
@@ -15,8 +18,11 @@ EMBEDDED = "embedded"
 SLIM_FILE = "slim/diffusion_pytorch_model.safetensors"
 """Key under which recipes and jobs store the hash of the slim prior's weights."""
 
-_SMALL = {"sampling.coarse": 0, "guidance.augment.views": 3, "region.size": 64}
-_DEBUG = {"fast": _SMALL | {"sampling.steps": 1}, "quality": _SMALL | {"sampling.steps": 4}}
+_DEBUG_SIZES = {"sampling.coarse": 0, "guidance.augment.views": 3, "region.size": 64}
+_DEBUG_PRESETS = {
+    "fast": _DEBUG_SIZES | {"sampling.steps": 1},
+    "quality": _DEBUG_SIZES | {"sampling.steps": 4},
+}
 """Changes of the pack ``debug``, whose random prior gains nothing by more steps or pixels."""
 
 
@@ -36,10 +42,10 @@ def read_config(folder: Path) -> dict[str, Any]:
 
 def dropped_from_pack(models: str) -> tuple[str, ...]:
     """Name the settings that a user's pack changes, and that no longer exist."""
-    return _read_migrated(Path(models)).dropped if _is_own(models) else ()
+    return _read_migrated(Path(models)).dropped if _is_users_pack(models) else ()
 
 
-def _is_own(models: str | Path) -> bool:
+def _is_users_pack(models: str | Path) -> bool:
     return str(models) != EMBEDDED and Path(models).is_dir()
 
 
@@ -64,7 +70,7 @@ def _read_migrated(folder: Path) -> Migrated:
 def preset_changes(models: str | Path, preset: str) -> Mapping[str, Any]:
     """Return a pack's changes to a preset, by dotted name."""
     if str(models) == "debug":
-        return _DEBUG.get(preset, {})
-    if not _is_own(models):
+        return _DEBUG_PRESETS.get(preset, {})
+    if not _is_users_pack(models):
         return {}
     return read_config(Path(models)).get("presets", {}).get(preset, {})

@@ -1,4 +1,7 @@
-"""Download a published file with the Hub's client, report the progress, and check the file."""
+"""Download one file of the registry from one address, report the progress, and check the file against its published hash.
+
+The client of the Hugging Face Hub does the transfer, also from other hosts. It runs in a thread, so that it can be cancelled.
+"""
 
 import os
 import re
@@ -19,9 +22,9 @@ from soundini.models.store import Entry, Source, downloads_folder, mismatch
 _ON_HUB = re.compile(r"https://huggingface\.co/(spaces/)?([^/]+/[^/]+)/resolve/([^/]+)/(.+)")
 _UNFINISHED = ".unfinished"
 """Folder of running downloads, within that of the finished ones."""
-_LOOK_AGAIN = 0.2  # seconds
+_PROGRESS_SECONDS = 0.2
 _PAUSES = (1, 2, 4)
-"""Seconds before each new request after a server's error. The Hub's client repeats only its question for a file's size."""
+"""Seconds before each new request after a server's error. The Hub's client itself retries only the request for a file's size."""
 
 
 class AddressError(SoundiniError):
@@ -75,7 +78,7 @@ def download(entry: Entry, source: Source, url: str) -> Generator[Arrived, None,
 
     def work() -> None:
         try:
-            result.set_result(_fetch_patiently(url, folder, stop))
+            result.set_result(_fetch_with_retries(url, folder, stop))
         except Exception as error:
             result.set_exception(error)
 
@@ -85,7 +88,7 @@ def download(entry: Entry, source: Source, url: str) -> Generator[Arrived, None,
             if (have := arrived_bytes()) > (source.bytes or have):
                 raise AddressError("it has more than {size:,} bytes", size=source.bytes)
             yield Arrived(source.file, have, entry.expected_bytes_of(source))
-            wait([result], _LOOK_AGAIN)
+            wait([result], _PROGRESS_SECONDS)
         fetched, least_bytes = result.result(), entry.least_bytes(source)
         with fetched.open("rb") as file:  # such as a login, or the notice of a quota
             if file.read(64).lstrip().lower().startswith((b"<!doctype html", b"<html")):
@@ -102,7 +105,7 @@ def download(entry: Entry, source: Source, url: str) -> Generator[Arrived, None,
         delete_own(unfinished, ".+")
 
 
-def _fetch_patiently(url: str, folder: Path, stop: Event) -> Path:
+def _fetch_with_retries(url: str, folder: Path, stop: Event) -> Path:
     """Ask again after a server's error, and without the user's token if that is refused. All our files are public."""
     from httpx2 import ConnectError, ConnectTimeout
     from huggingface_hub.errors import LocalEntryNotFoundError
@@ -136,7 +139,7 @@ def _fetch(url: str, folder: Path, stop: Event, token: bool | None) -> Path:
     from tqdm import tqdm
 
     class Bar(tqdm):
-        """Shows nothing, and is the only place at which the client can be stopped."""
+        """A hidden progress bar, whose updates are the only place at which the client can be stopped."""
 
         def __init__(self, **options: Any) -> None:
             options["disable"] = True

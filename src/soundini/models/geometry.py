@@ -1,4 +1,4 @@
-"""Crop a region of frames and masks, and resize it to the model's resolution."""
+"""Crop a region of frames and masks and resize it for a network, and a few operations on the resulting tensors."""
 
 from collections.abc import Iterable
 
@@ -10,7 +10,8 @@ from torch import Tensor
 from soundini.base.boxes import Box
 from soundini.method.filters import blurred, resized
 
-_FAINT = 0.05
+_MIN_MASK_SHARE = 0.05
+"""Share of a mask's maximum below which a pixel is not sampled."""
 
 
 def to_model(
@@ -27,17 +28,17 @@ def to_model(
     Shape:
         ``frames``: ``[T, H, W, 3]``, ``uint8`` or float in [0, 1]; returns ``[T, 3, h, w]`` in [-1, 1].
     """
-    pictures = []
+    images = []
     for frame in frames:
-        # torch resizes 8-bit pictures far faster than floats
-        picture = torch.from_numpy(_crop(frame, box)).permute(2, 0, 1)[None]
-        if tuple(picture.shape[-2:]) != tuple(size):
-            picture = F.interpolate(
-                picture, size=size, mode="bicubic", align_corners=False, antialias=True
+        # torch resizes 8-bit images far faster than floats
+        image = torch.from_numpy(_crop(frame, box)).permute(2, 0, 1)[None]
+        if tuple(image.shape[-2:]) != tuple(size):
+            image = F.interpolate(
+                image, size=size, mode="bicubic", align_corners=False, antialias=True
             )
         largest = 255.0 if frame.dtype == np.uint8 else 1.0
-        pictures.append((picture.float() / largest).clamp(0, 1) * 2 - 1)
-    return torch.cat(pictures).contiguous().to(device)
+        images.append((image.float() / largest).clamp(0, 1) * 2 - 1)
+    return torch.cat(images).contiguous().to(device)
 
 
 def mask_to_model(
@@ -72,13 +73,13 @@ def binary(masks: torch.Tensor) -> torch.Tensor:
 
     Sampling puts the source back at every step, so a weight below 1 would compound.
     """
-    return (masks > _FAINT * masks.amax((2, 3), keepdim=True)).to(masks.dtype)
+    return (masks > _MIN_MASK_SHARE * masks.amax((2, 3), keepdim=True)).to(masks.dtype)
 
 
-def pooled(pictures: torch.Tensor, size: int | tuple[int, int]) -> torch.Tensor:
-    """Average ``[T, C, H, W]`` down to a size. Apple's GPU cannot where that does not divide theirs, so the CPU does."""
-    there = pictures if pictures.is_cuda or pictures.is_meta else pictures.cpu()
-    return F.adaptive_avg_pool2d(there, size).to(pictures.device)
+def pooled(images: torch.Tensor, size: int | tuple[int, int]) -> torch.Tensor:
+    """Average ``[T, C, H, W]`` down to a size. Apple's GPU fails on sizes that do not divide, so it leaves this to the CPU."""
+    poolable = images if images.is_cuda or images.is_meta else images.cpu()
+    return F.adaptive_avg_pool2d(poolable, size).to(images.device)
 
 
 def _crop(frame: np.ndarray, box: Box, *, edge: bool = True) -> np.ndarray:
@@ -96,15 +97,17 @@ def _crop(frame: np.ndarray, box: Box, *, edge: bool = True) -> np.ndarray:
 
 
 def ramp(x: Tensor, low: float, high: float) -> Tensor:
+    """Map ``low`` to 0 and ``high`` to 1, linearly, and clamp."""
     return ((x - low) / (high - low)).clamp(0, 1)
 
 
-def soften(pictures: Tensor, width: float) -> Tensor:
-    return blurred(pictures, width * max(pictures.shape[-2:]))
+def soften(images: Tensor, width: float) -> Tensor:
+    """Blur by a Gaussian whose deviation is a fraction of the longer side."""
+    return blurred(images, width * max(images.shape[-2:]))
 
 
-def extrapolate(pictures: Tensor, mask: Tensor) -> Tensor:
-    """Continue the values inside a mask over its outside."""
+def extrapolate(images: Tensor, mask: Tensor) -> Tensor:
+    """Continue the values inside a mask over its outside, by blurring them."""
     solid = mask.square().square()
-    around = soften(torch.cat([pictures * solid, solid], 1), 0.05)
-    return torch.lerp(around[:, :-1] / around[:, -1:].clamp_min(1e-12), pictures, solid)
+    around = soften(torch.cat([images * solid, solid], 1), 0.05)
+    return torch.lerp(around[:, :-1] / around[:, -1:].clamp_min(1e-12), images, solid)

@@ -1,6 +1,7 @@
-"""Other people's models, in a folder or on the Hugging Face Hub.
+"""Find, check and download the models that a user names as a prior or a listener, in a folder or on the Hugging Face Hub.
 
-Only :func:`plan_downloads` and :class:`HubDownload` go online.
+A *prior* is a diffusion model, and a *listener* (CLAP) classifies sounds. Unlike the checkpoints of ``registry.yaml``, they are
+not converted, and stay in the Hub's cache. Only :func:`plan_downloads` and :class:`HubDownload` go online.
 """
 
 import os
@@ -28,7 +29,7 @@ ARCHITECTURES = (*PRIORS, *LISTENERS, *DECODERS)
 TINY_DECODER = "madebyollin/taesd"
 """A small decoder for the latents of Stable Diffusion 1 and 2."""
 INDEX = "model_index.json"
-_DESCRIPTIONS = (INDEX, "config.json", "unet/config.json")
+_CONFIG_FILES = (INDEX, "config.json", "unet/config.json")
 _NETWORKS = ("unet", "vae", "text_encoder", "safety_checker")
 _PARTS = (*_NETWORKS, "scheduler", "tokenizer", "feature_extractor")
 _NAME = re.compile(r"(\w[\w.-]*/\w[\w.-]*)(?:@([\w./-]+))?", re.ASCII)
@@ -69,7 +70,7 @@ def find_model(name: str, architectures: Collection[str]) -> Path:
     """
     _check_installed()
     if is_hub_name(name):
-        folder = _cached(name)
+        folder = _cached_snapshot(name)
     elif not os.path.isdir(folder := Path(name).absolute()):  # noqa: PTH112
         raise ModelError(
             "there is no model {name!r}; name its folder, or owner/model on huggingface.co",
@@ -87,7 +88,7 @@ def find_model(name: str, architectures: Collection[str]) -> Path:
 
 def architecture_of(folder: Path) -> str:
     """Return the class of a pipeline or a network, or the type of a model of transformers."""
-    files = [folder / name for name in _DESCRIPTIONS if (folder / name).is_file()]
+    files = [folder / name for name in _CONFIG_FILES if (folder / name).is_file()]
     config = read_settings(files[0]) if files else {}
     return str(config.get("_class_name") or config.get("model_type") or "unknown")
 
@@ -110,7 +111,8 @@ def parts_of(folder: Path) -> list[str]:
 def weights_in(folder: Path) -> list[Path]:
     """List the weight files of one network."""
     return [
-        folder / name for name in _weights(path.name for path in folder.glob("*") if path.is_file())
+        folder / name
+        for name in _choose_weights(path.name for path in folder.glob("*") if path.is_file())
     ]
 
 
@@ -119,7 +121,7 @@ def variant_in(folder: Path) -> str | None:
     return "fp16" if any(".fp16" in path.name for path in weights_in(folder)) else None
 
 
-def _weights(names: Iterable[str]) -> list[str]:
+def _choose_weights(names: Iterable[str]) -> list[str]:
     """Choose a complete set of safetensors among the files of a folder: that in half precision, if there is one."""
     sets: dict[tuple[bool, int], list[str]] = {}
     for match in filter(None, map(_WEIGHTS.fullmatch, sorted(names))):
@@ -138,14 +140,14 @@ def _missing_parts(folder: Path) -> list[str]:
     ]
 
 
-def _cached(name: str) -> Path:
+def _cached_snapshot(name: str) -> Path:
     """Return the complete snapshot of a revision. Without a revision, that of ``main`` or else the newest."""
     from huggingface_hub import constants, try_to_load_from_cache
     from huggingface_hub.file_download import repo_folder_name
 
     model, _, revision = name.partition("@")
-    found = (try_to_load_from_cache(model, x, revision=revision or None) for x in _DESCRIPTIONS)
-    described = zip(found, _DESCRIPTIONS, strict=True)
+    found = (try_to_load_from_cache(model, x, revision=revision or None) for x in _CONFIG_FILES)
+    described = zip(found, _CONFIG_FILES, strict=True)
     snapshots = [Path(x).parents[file.count("/")] for x, file in described if isinstance(x, str)]
     if not revision:  # safetensors may have come from a pull request
         folder = Path(constants.HF_HUB_CACHE, repo_folder_name(repo_id=model, repo_type="model"))
@@ -199,7 +201,7 @@ class HubDownload:
         from huggingface_hub import snapshot_download
 
         settings = [file for file in self.files if not file.endswith(".safetensors")]
-        with _asking(self.model):
+        with _hub_errors(self.model):
             for files in filter(None, (settings, [f for f in self.files if f not in settings])):
                 snapshot_download(self.model, revision=self.revision, allow_patterns=files)
 
@@ -207,17 +209,17 @@ class HubDownload:
 def plan_downloads(name: str, architectures: Collection[str] = ARCHITECTURES) -> list[HubDownload]:
     """Ask the Hub what a model still needs here, with the tiny decoder for Stable Diffusion. No weights are downloaded.
 
-    One that seems complete keeps its commit, and needs nothing if the Hub cannot be asked.
+    A model that seems complete keeps its commit, and needs nothing if the Hub cannot be asked.
 
     Raises:
         ModelError: it is gated, missing, of another architecture or without safetensors, or the Hub cannot be reached.
     """
     try:
         architecture, download = architecture_of(find_model(name, architectures)), None
-        with suppress(ModelError), _asking(name):
+        with suppress(ModelError), _hub_errors(name):
             _, download = _plan(pinned(name, architectures), architectures)
     except NotDownloadedError:
-        with _asking(name):
+        with _hub_errors(name):
             architecture, download = _plan(name, architectures)
     downloads = [download] if download and download.files else []
     return downloads + (plan_downloads(TINY_DECODER) if architecture in STABLE_DIFFUSION else [])
@@ -231,6 +233,7 @@ def lacks_tiny_decoder(prior: str) -> bool:
 
 
 def _plan(name: str, architectures: Collection[str]) -> tuple[str, HubDownload]:
+    """Return the architecture and the missing files of the first revision that has safetensors."""
     from huggingface_hub import get_repo_discussions, hf_hub_download, model_info
 
     model, _, asked = name.partition("@")
@@ -244,12 +247,12 @@ def _plan(name: str, architectures: Collection[str]) -> tuple[str, HubDownload]:
     for revision in revisions():
         info = model_info(model, revision=revision, files_metadata=True)
         sizes = {file.rfilename: file.size or 0 for file in info.siblings or ()}
-        if not (described := next((file for file in _DESCRIPTIONS if file in sizes), "")):
+        if not (described := next((file for file in _CONFIG_FILES if file in sizes), "")):
             _check_architecture(name, "unknown", architectures)
         path = Path(hf_hub_download(model, described, revision=revision))
         folder = path.parents[described.count("/")]
         _check_architecture(name, architecture := architecture_of(folder), architectures)
-        if needed := _needed(sizes, folder):
+        if needed := _needed_files(sizes, folder):
             files = tuple(file for file in needed if not (folder / file).is_file())
             card = info.card_data or {}
             terms = [card.get("license_name") or card.get("license")]
@@ -263,25 +266,25 @@ def _plan(name: str, architectures: Collection[str]) -> tuple[str, HubDownload]:
     )
 
 
-def _needed(listed: Iterable[str], folder: Path) -> tuple[str, ...]:
-    """Choose a model's settings and weights, those in its folder first; or nothing if a network has no safetensors."""
+def _needed_files(listed: Iterable[str], folder: Path) -> tuple[str, ...]:
+    """Choose a model's settings and weights, preferring downloaded ones. Return nothing if a network has no safetensors."""
     paths = [PurePosixPath(name) for name in listed]
     needed = []
     for part in (".", *(parts_of(folder) or _PARTS)):
         names = [path.name for path in paths if str(path.parent) == part]
         if part == "." and PurePosixPath("unet/config.json") in paths:  # any other is a stray copy
-            names = [name for name in names if name not in ("config.json", *_weights(names))]
-        if "config.json" in names and not _weights(names):
+            names = [name for name in names if name not in ("config.json", *_choose_weights(names))]
+        if "config.json" in names and not _choose_weights(names):
             return ()
-        own = [name for name in names if name.endswith((".json", ".txt"))]
-        own += [path.name for path in weights_in(folder / part)] or _weights(names)
-        needed += [str(PurePosixPath(part, name)) for name in own]
+        wanted = [name for name in names if name.endswith((".json", ".txt"))]
+        wanted += [path.name for path in weights_in(folder / part)] or _choose_weights(names)
+        needed += [str(PurePosixPath(part, name)) for name in wanted]
     return tuple(needed)
 
 
 @contextmanager
-def _asking(name: str) -> Iterator[None]:
-    """Say in one line why the Hub does not give a model."""
+def _hub_errors(name: str) -> Iterator[None]:
+    """Turn the errors of the Hub's client into one line about a model."""
     from huggingface_hub import errors
 
     try:

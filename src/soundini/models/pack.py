@@ -1,4 +1,8 @@
-"""The files of a model pack. They are enough to draw, and need no torch."""
+"""A *pack* is the set of networks for an edit, which the option ``models`` names. This file describes one by its files alone.
+
+That is enough for effects that are drawn, and needs no torch. ``packs/`` adds the loaded networks. A pack's *listener* is the
+classifier that names its sounds, by default our own (the *ear*).
+"""
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -29,13 +33,13 @@ DEBUG_CLASSES = ("one", "two")
 
 @dataclass(frozen=True)
 class Pack:
-    """A pack of which no network is loaded. It hears with the embedded one.
+    """A pack of which no network is loaded. It classifies sounds with the ear.
 
     Args:
         folder: None for a pack made in memory or from several folders.
         hashed: cache of :meth:`hash_of`, by path.
         own_listener: what hears in place of the pack's usual listener, or None.
-        is_described: whether words can replace the sound, and it chooses a region by itself.
+        is_described: whether a text can replace the sound, and the edit chooses its region by itself.
     """
 
     name: str

@@ -1,4 +1,7 @@
-"""Perceptual distances: LPIPS v0.1, and one with an ImageNet network that needs no download."""
+"""Perceptual distances for the paper's background loss: LPIPS v0.1, and a substitute that needs no download.
+
+The substitute uses EfficientNet-Lite0, whose weights come with a Python package. The laboratory builds on that network too.
+"""
 
 from collections import OrderedDict
 from collections.abc import Callable, Mapping, Sequence
@@ -163,7 +166,9 @@ class TapDistance(nn.Module):
             difference = (tap - fixed).square()
             if self._weighted:
                 difference = difference * self.get_buffer(f"lin{index}")
-            total = total + self._scales[index] * _mean(difference.sum(1, keepdim=True), weight)
+            total = total + self._scales[index] * _weighted_mean(
+                difference.sum(1, keepdim=True), weight
+            )
         return total.to(a.dtype)
 
     def forward(self, a: Tensor, b: Tensor, weight: Tensor | None = None) -> Tensor:
@@ -178,7 +183,7 @@ class TapDistance(nn.Module):
         return [tap / (tap.square().sum(1, keepdim=True) + _EPSILON).sqrt() for tap in taps]
 
 
-def _mean(distances: Tensor, weight: Tensor | None) -> Tensor:
+def _weighted_mean(distances: Tensor, weight: Tensor | None) -> Tensor:
     if weight is None:
         return distances.mean(dim=(1, 2, 3))
     weights = pooled(weight.to(distances.dtype), (distances.shape[-2], distances.shape[-1]))
@@ -304,13 +309,13 @@ def _stored_names(network: nn.Module) -> dict[str, str]:
     blocks = [key for key, module in network.named_modules() if hasattr(module, "conv_dw")]
     for number, block in enumerate(blocks):
         if hasattr(network.get_submodule(block), "conv_pwl"):
-            own = ("conv_pw", "bn1", "conv_dw", "bn2", "conv_pwl", "bn3")
+            ours = ("conv_pw", "bn1", "conv_dw", "bn2", "conv_pwl", "bn3")
             stored = ("_expand_conv", "_bn0", "_depthwise_conv", "_bn1", "_project_conv", "_bn2")
         else:
-            own = ("conv_dw", "bn1", "conv_pw", "bn2")
+            ours = ("conv_dw", "bn1", "conv_pw", "bn2")
             stored = ("_depthwise_conv", "_bn1", "_project_conv", "_bn2")
-        for own_name, stored_name in zip(own, stored, strict=True):
-            parts[f"{block}.{own_name}"] = f"_blocks.{number}.{stored_name}"
+        for our_name, stored_name in zip(ours, stored, strict=True):
+            parts[f"{block}.{our_name}"] = f"_blocks.{number}.{stored_name}"
     names = {}
     for key in network.state_dict():
         part, _, leaf = key.rpartition(".")

@@ -1,4 +1,7 @@
-"""The materials that come with soundini, already sampled. Their table needs no torch."""
+"""The *ready materials*, such as gold or ice, which an edit can paint on a surface without sampling.
+
+Their textures were sampled in advance, and lie in ``materials/`` with a table that describes them. This needs no torch.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -27,7 +30,7 @@ class ReadyMaterial:
 
     @property
     def file(self) -> Path:
-        """Its latent, as a lossless picture."""
+        """The sampled latent of the texture, as a lossless image."""
         return FOLDER / f"{self.name.replace(' ', '_')}.webp"
 
 
@@ -45,7 +48,7 @@ def ready_materials() -> Mapping[str, ReadyMaterial]:
 
 
 def find_ready(words: str) -> ReadyMaterial | None:
-    """Return the material of which some words are a name, whatever their case and spacing."""
+    """Return the material that some words name, whatever their case and spacing."""
     name = " ".join(words.lower().split())
     found = (m for m in ready_materials().values() if name in (m.name, *m.other_names))
     return next(found, None)

@@ -1,11 +1,13 @@
-"""Read weight files without running code from them."""
+"""Read weight files without running code from them, build networks for them, and say in one line what is wrong with them."""
 
+import io
 import pickle
-from collections.abc import Iterator, Mapping
+import zipfile
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 from textwrap import shorten
-from typing import Any, Self
+from typing import Any
 
 import torch
 from safetensors.torch import load_file
@@ -19,6 +21,8 @@ _MAX_NAMES_CHARS = 240
 """Limit for the list of weights in a message."""
 _OLD_MAGIC = torch.serialization.MAGIC_NUMBER.to_bytes(10, "little")
 """The number that is pickled first in a file of torch's old format."""
+_TORCHSCRIPT_MARK = "/constants.pkl"
+"""The member by which torch recognises a TorchScript archive."""
 
 # Checkpoints also contain objects from their training, such as OmegaConf settings. They are read as empty classes with the same
 # names, so that nothing of those packages is imported or run.
@@ -51,11 +55,14 @@ class _Inert:
         pass
 
 
-def _inert_classes() -> list[tuple[type, str]]:
-    return [
+def _load_with_inert(file: Path | io.BytesIO, classes: Iterable[str]) -> Any:
+    """Unpickle only tensors and plain containers, and read the named classes as empty ones."""
+    stand_ins = [
         (type(name.rpartition(".")[2], (_Inert,), {"__module__": name.rpartition(".")[0]}), name)
-        for name in _REPLACED_CLASSES
+        for name in classes
     ]
+    with torch.serialization.safe_globals(stand_ins):  # pyright: ignore
+        return torch.load(file, "cpu", weights_only=True, mmap=isinstance(file, Path))
 
 
 def read_state(path: Path) -> dict[str, Tensor]:
@@ -64,8 +71,9 @@ def read_state(path: Path) -> dict[str, Tensor]:
 
 
 def read_stored(path: Path) -> Any:
-    """Read ``.safetensors``, or tensors in plain containers written by ``torch.save``, memory-mapped if possible.
+    """Read ``.safetensors``, a TorchScript archive, or the tensors and plain containers that ``torch.save`` wrote.
 
+    The tensors are memory-mapped if possible.
     Torch reads its format from before 1.6 only by unpickling all of it, so such a file must have a published hash.
 
     Raises:
@@ -80,8 +88,10 @@ def read_stored(path: Path) -> Any:
             return load_file(path)
         if _has_old_format(path):
             return _read_published(path)
-        with torch.serialization.safe_globals(_inert_classes()):  # pyright: ignore
-            return torch.load(path, map_location="cpu", weights_only=True, mmap=True)
+        with zipfile.ZipFile(path) as archive:
+            if any(name.endswith(_TORCHSCRIPT_MARK) for name in archive.namelist()):
+                return _read_torchscript(archive)
+        return _load_with_inert(path, _REPLACED_CLASSES)
     except ModelError:
         raise
     except pickle.UnpicklingError as error:
@@ -110,6 +120,33 @@ def _read_published(path: Path) -> Any:
     return torch.load(path, map_location="cpu", weights_only=False)
 
 
+def _read_torchscript(archive: zipfile.ZipFile) -> dict[str, Tensor]:
+    """Read the tensors of a TorchScript archive, in which OpenAI publishes CLIP. ``torch.jit.load`` would run its code.
+
+    Without its mark, the archive is an ordinary checkpoint of nested objects. Only its code is compressed, and compressed members
+    are left out, so that a small file cannot expand to a huge one.
+    """
+    checkpoint = io.BytesIO()
+    with zipfile.ZipFile(checkpoint, "w") as copy:
+        for member in archive.infolist():
+            is_plain = member.compress_type == zipfile.ZIP_STORED
+            if is_plain and not member.filename.endswith(_TORCHSCRIPT_MARK):
+                copy.writestr(member.filename, archive.read(member))
+    checkpoint.seek(0)
+    classes = torch.serialization.get_unsafe_globals_in_checkpoint(checkpoint)
+    checkpoint.seek(0)
+    of_modules = [name for name in classes if name.startswith(("__torch__.", "torch.jit._pickle."))]
+    return dict(_tensors_in(_load_with_inert(checkpoint, of_modules)))
+
+
+def _tensors_in(module: _Inert, prefix: str = "") -> Iterator[tuple[str, Tensor]]:
+    for name, value in vars(module).items():
+        if isinstance(value, Tensor):
+            yield f"{prefix}{name}", value
+        elif isinstance(value, _Inert):
+            yield from _tensors_in(value, f"{prefix}{name}.")
+
+
 def named_tensors(stored: Any, path: Path) -> dict[str, Tensor]:
     """Refuse the content of a file unless it is a state dict."""
     if not isinstance(stored, dict) or not all(isinstance(v, Tensor) for v in stored.values()):
@@ -133,6 +170,14 @@ class _SkipInitialisers(TorchFunctionMode):
 def without_weights() -> Iterator[None]:
     """Build networks on the meta device, which needs no memory and leaves the global random state unchanged."""
     with torch.device("meta"), _SkipInitialisers():
+        yield
+
+
+@contextmanager
+def seeded(seed: int) -> Iterator[None]:
+    """Seed torch's random numbers, such as those of initial weights, and restore the global state afterwards."""
+    with torch.random.fork_rng(devices=[]):
+        torch.manual_seed(seed)
         yield
 
 
@@ -165,7 +210,7 @@ def loading(what: str, folder: Path, remedy: str) -> Iterator[None]:
         yield
     except Exception as error:
         if isinstance(error, ModelError) and error.message.values.get("folder") == folder:
-            raise  # from a part of it, and said already
+            raise  # the loader of a part has named the folder already
         raise ModelError(
             "cannot load {what} from {folder}: {why}; {remedy}",
             what=what,
@@ -177,14 +222,3 @@ def loading(what: str, folder: Path, remedy: str) -> Iterator[None]:
 
 def first_line(error: Exception) -> str:
     return (str(error) or type(error).__name__).splitlines()[0].rstrip(":")
-
-
-class PublishedNetwork(nn.Module):
-    """A network with the sizes of its published weights."""
-
-    @classmethod
-    def from_state(cls, state: Mapping[str, Tensor]) -> Self:
-        """Load converted weights, for inference."""
-        network = cls()
-        network.load_state_dict(dict(state))
-        return network.eval().requires_grad_(False)

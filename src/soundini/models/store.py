@@ -1,4 +1,8 @@
-"""The registry of published checkpoints, their folders, checks of their sizes and hashes, and which are installed."""
+"""The registry of published checkpoints (``registry.yaml``), and where they are kept on this machine.
+
+A checkpoint is first *downloaded*, and then *imported*, which converts it to a safetensors file in the models folder. A *pack* is
+a named set of checkpoints for an edit. This needs no torch, and never goes online.
+"""
 
 import functools
 import hashlib
@@ -43,7 +47,7 @@ SOUND_ENCODERS = ("swin_audio", "vipant_audio", "resnet18_audio", "wav2clip_audi
 """Published sound encoders for the space of CLIP ViT-B/32, in order of preference."""
 
 OWN_SOUND_ENCODER = "soundini_audio"
-"""The phrases of the ear's classes, in the same space. They take the place of a missing encoder."""
+"""The encoder that embeds the phrases of a sound's classes by CLIP. It replaces a missing published encoder."""
 
 SOUND_HEAD = "soundini_head"
 """Our trained sound encoder. One in the models folder takes the place of the package's."""
@@ -54,20 +58,22 @@ OBJECTS = "objects"
 """The network that follows objects."""
 
 LARGE_PARSER = "dinov2_small"
-"""The backbone of the large parser."""
+"""The backbone of the large scene parser."""
 
 
 RECOMMENDED = "recommended"
 """Stands for the checkpoints that improve everyday edits, as far as this installation can run them."""
 
 SOURCE_SUFFIX = ".source.json"
-"""Of the file beside converted weights that says where they came from."""
+"""Suffix of the file beside converted weights that says where they came from."""
 
 State = Literal["missing", "downloaded", "ready", "damaged"]
 
 
 @dataclass(frozen=True)
 class Source:
+    """One published file of a checkpoint."""
+
     file: str
     """Name in the downloads folder. This is the published name, unless that is as vague as "last.ckpt"."""
     urls: tuple[str, ...]
@@ -89,14 +95,14 @@ class Source:
     def fingerprint(self) -> str:
         """The published size and hash, as text."""
         if self.sha256 or self.sha256_prefix:
-            known = [f"sha256 {self.sha256 or f'{self.sha256_prefix}...'}"]
+            parts = [f"sha256 {self.sha256 or f'{self.sha256_prefix}...'}"]
         elif self.git_blob:
-            known = [f"git blob {self.git_blob}"]
+            parts = [f"git blob {self.git_blob}"]
         else:
-            known = ["no published sha256"]
+            parts = ["no published sha256"]
         if self.bytes is not None:
-            known.insert(0, f"{self.bytes:,} bytes")
-        return ", ".join(known)
+            parts.insert(0, f"{self.bytes:,} bytes")
+        return ", ".join(parts)
 
 
 _EFFICIENTNET = Source(
@@ -110,6 +116,8 @@ _EFFICIENTNET = Source(
 
 @dataclass(frozen=True)
 class Entry:
+    """A checkpoint of the registry."""
+
     name: str
     """Name of its format, see :mod:`soundini.models.checkpoints.formats`."""
     sources: tuple[Source, ...]
@@ -293,6 +301,7 @@ def weights_hash(weights: Path) -> str:
 
 @lru_cache(64)
 def _hash_at(weights: Path, _inode: int, _size: int, *changed: int) -> str:
+    """Hash a file. The other arguments are only the key of the cache."""
     with suppress(OSError, ValueError, KeyError, TypeError):
         source = weights.with_suffix(SOURCE_SUFFIX)
         if max(changed) < source.stat().st_mtime_ns:

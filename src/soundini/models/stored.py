@@ -1,9 +1,14 @@
-"""Keep what networks have computed in the store, so that a later edit need not load or run them."""
+"""Cache what networks have computed on disk, so that a later edit need not load or run them.
+
+A result is found by a hash of its inputs, of soundini's source, and of the arithmetic of the machine.
+"""
 
 import hashlib
+import os
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import fields, is_dataclass
+from functools import lru_cache
 from pathlib import Path
 
 import numpy as np
@@ -16,34 +21,44 @@ _PACKAGE = Path(__file__).parents[1]
 
 
 def _hash_source() -> bytes:
-    """Hash the code and the tables of the whole package. A list of what the loop calls would soon be out of date."""
+    """Hash the code and the tables of the whole package. A list of what sampling calls would soon be out of date."""
+    files = []
+    for folder, _, names in os.walk(_PACKAGE):
+        for path in (f"{folder}/{name}" for name in names if name.endswith((".py", ".csv"))):
+            with suppress(OSError):  # an editor is replacing the file
+                files.append((path, os.stat(path).st_ctime_ns))  # noqa: PTH116 -- a Path is slower
+    return _hash_files(tuple(sorted(files)))
+
+
+@lru_cache(maxsize=1)
+def _hash_files(files: tuple[tuple[str, int], ...]) -> bytes:
+    """Hash the content of files, given with their times of change. They are read again only if a time differs."""
     digest = hashlib.blake2b()
-    for path in sorted(each for each in _PACKAGE.rglob("*") if each.suffix in (".py", ".csv")):
-        with suppress(OSError):  # an editor is replacing it
-            digest.update(path.read_bytes())
+    for path, _ in files:
+        with suppress(OSError):
+            digest.update(Path(path).read_bytes())
     return digest.digest()
 
 
-_IMPORTED = _hash_source()
+_SOURCE_AT_IMPORT = _hash_source()
 """If the files change later, a process may run either code: a server keeps the old one, and a notebook reloads."""
 
 
 def digest_of(*given: object) -> str:
     """Hash some values together with this release, its source and the machine's arithmetic.
 
-    They may be tensors, arrays, containers or dataclasses of them, and whatever its ``repr`` describes in full.
+    The values may be tensors, arrays, containers or dataclasses of them, and whatever its ``repr`` describes in full.
     """
     processor = torch.backends.cpu.get_cpu_capability(), torch.get_num_threads()
+    code = __version__, _SOURCE_AT_IMPORT, _hash_source(), torch.__version__
     digest = hashlib.blake2b(digest_size=12)
-    for part in _bytes_of(
-        (__version__, _IMPORTED, _hash_source(), torch.__version__, processor, given)
-    ):
+    for part in _bytes_of((*code, processor, given)):
         digest.update(part)
     return digest.hexdigest()
 
 
 class StoredResults(StoredArrays):
-    """A folder for what depends on some values, and on no video."""
+    """A folder of the cache for results that depend on the given values, and on no video."""
 
     def __init__(self, *given: object) -> None:
         self._hash = digest_of(*given)

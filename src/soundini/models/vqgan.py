@@ -1,4 +1,4 @@
-"""A VQGAN, whose parts are named as in taming-transformers."""
+"""A VQGAN, with which the baseline VQGAN+CLIP paints. Its parts are named as in taming-transformers, whose weights it loads."""
 
 import json
 from dataclasses import asdict, dataclass, replace
@@ -9,7 +9,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from soundini.base.settings_files import read_json
-from soundini.models.state_files import loading, read_state, without_weights
+from soundini.models.state_files import loading, read_state, seeded, without_weights
 
 _EPS = 1e-6
 
@@ -25,7 +25,7 @@ class VQGANConfig:
     num_res_blocks: int
     """Residual blocks per level of the encoder. The decoder has one more."""
     attn_resolutions: tuple[int, ...]
-    """Resolutions at which blocks are followed by self-attention, for pictures of side ``resolution``."""
+    """Resolutions at which blocks are followed by self-attention, for images of side ``resolution``."""
     z_channels: int
     """Channels of the encoder's output."""
     embed_dim: int
@@ -33,7 +33,7 @@ class VQGANConfig:
     n_embed: int
     """Number of codes."""
     resolution: int = 256
-    """Side in pixels to which ``attn_resolutions`` refers. The sides of pictures can be any multiples of ``factor``."""
+    """Side in pixels to which ``attn_resolutions`` refers. The sides of images can be any multiples of ``factor``."""
     norm_groups: int = 32
     """Groups of the group norms, 32 in the authors' models."""
     unit_codes: bool = False
@@ -172,7 +172,7 @@ class Resolution(nn.Module):
 
 
 class Encoder(nn.Module):
-    """Encodes pictures. Its output goes through ``quant_conv`` to the codebook."""
+    """Encodes images. Its output goes through ``quant_conv`` to the codebook."""
 
     def __init__(self, config: VQGANConfig) -> None:
         super().__init__()
@@ -193,7 +193,7 @@ class Encoder(nn.Module):
         self.conv_out = nn.Conv2d(channels, config.z_channels, 3, padding=1)
 
     def forward(self, x: Tensor) -> Tensor:
-        """Encode pictures: ``[B, 3, H, W]`` -> ``[B, Z, H / f, W / f]``."""
+        """Encode images: ``[B, 3, H, W]`` -> ``[B, Z, H / f, W / f]``."""
         h = self.conv_in(x)
         for level in self.down:
             h = level(h)
@@ -277,11 +277,11 @@ class VQGAN(nn.Module):
         self.post_quant_conv = nn.Conv2d(config.embed_dim, config.z_channels, 1)
 
     def encode(self, x: Tensor) -> Tensor:
-        """Encode pictures ``[B, 3, H, W]`` in [-1, 1] to latents ``[B, D, H / f, W / f]``, before quantisation."""
+        """Encode images ``[B, 3, H, W]`` in [-1, 1] to latents ``[B, D, H / f, W / f]``, before quantisation."""
         return self.quantize.compared(self.quant_conv(self.encoder(x)).float())
 
     def decode(self, codes: Tensor) -> Tensor:
-        """Decode codes to pictures: ``[B, D, h, w]`` -> ``[B, 3, f h, f w]``."""
+        """Decode codes to images: ``[B, D, h, w]`` -> ``[B, 3, f h, f w]``."""
         return self.decoder(self.post_quant_conv(codes)).float()
 
     def straight_through(self, z: Tensor) -> Tensor:
@@ -295,7 +295,7 @@ class VQGAN(nn.Module):
         return compared + (codes - compared).detach()
 
     def forward(self, x: Tensor) -> Tensor:
-        """Reconstruct pictures ``[B, 3, H, W]``."""
+        """Reconstruct images ``[B, 3, H, W]``."""
         return self.decode(self.straight_through(self.encode(x)))
 
 
@@ -304,8 +304,7 @@ WEIGHTS_FILE = "model.safetensors"
 
 
 def build_vqgan(config: VQGANConfig, seed: int = 0) -> VQGAN:
-    with torch.random.fork_rng(devices=[]):
-        torch.manual_seed(seed)
+    with seeded(seed):
         return VQGAN(config)
 
 

@@ -1,4 +1,4 @@
-"""The command ``data``, which prepares folders of training data."""
+"""The command ``soundini data``, which prepares and checks folders of training data."""
 
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""The command ``measure``."""
+"""The command ``soundini measure``, which prints the figures of one edit."""
 
 import json
 from collections.abc import Mapping
@@ -10,6 +10,7 @@ from rich.console import Console
 from tyro.conf import Positional, arg
 
 from soundini.base.files import file_hash, write_whole
+from soundini.base.generators import finish
 from soundini.cli.options import Force, print_warning
 from soundini.editing.request.edit import EditRequest
 from soundini.editing.request.own_files import keep_other_files
@@ -22,6 +23,9 @@ if TYPE_CHECKING:
     from soundini.events import TemporalFigures
     from soundini_lab.judge import Judge
     from soundini_lab.measure import EditMeasures
+
+_SUMMARIES = ("probability", "likeness", "follows_loudness", "follows_turn", "peaks_align")
+"""Properties of the measures that the JSON file holds beside their fields."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -71,17 +75,8 @@ class Measure:
             if len(request.each) > 1:
                 print(f"sound {number + 1}: {effect.sound}")
             print(_table(measures, seams))
-            contents.append(
-                measures.record()
-                | {
-                    "probability": measures.probability,
-                    "likeness": measures.likeness,
-                    "follows_loudness": measures.follows_loudness,
-                    "follows_turn": measures.follows_turn,
-                    "peaks_align": measures.peaks_align,
-                    "seams": seams,
-                }
-            )
+            summaries = {name: getattr(measures, name) for name in _SUMMARIES}
+            contents.append(measures.record() | summaries | {"seams": seams})
         if self.json is not None:
             content = contents[0] | ({"also": contents[1:]} if len(contents) > 1 else {})
             write_whole(self.json, json.dumps(content, indent=1) + "\n")
@@ -90,17 +85,11 @@ class Measure:
     def _measure(
         self, request: EditRequest, number: int, sound: str | None, judge: Judge | None
     ) -> EditMeasures:
-        from soundini_lab.measure import EditMeasures, measure_edit
+        from soundini_lab.measure import measure_edit
 
-        measures: EditMeasures | None = None
         with Console(soft_wrap=True).status("measuring") as status:
-            for event in measure_edit(request, self.video, judge, sound, number=number):
-                if isinstance(event, EditMeasures):
-                    measures = event
-                else:
-                    status.update(f"measuring {event.done}/{event.total}")
-        assert measures is not None
-        return measures
+            events = measure_edit(request, self.video, judge, sound, number=number)
+            return finish(events, lambda seen: status.update(f"measuring {seen.done}/{seen.total}"))
 
 
 def _sound_classes(text: str) -> list[str]:

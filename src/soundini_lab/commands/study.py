@@ -1,4 +1,4 @@
-"""The commands ``study make`` and ``study tally``."""
+"""The commands ``soundini study make`` and ``study tally``, which let viewers compare the edits of a benchmark blindly."""
 
 from dataclasses import dataclass
 from pathlib import Path
@@ -10,7 +10,7 @@ from tyro.conf import Positional, arg
 from soundini.cli.failures import Failures
 from soundini.cli.options import Force, print_warning
 from soundini.editing.request.own_files import keep_other_files
-from soundini_lab.commands.shared import check_page
+from soundini.errors import ConfigError, Message
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -36,7 +36,10 @@ class Make:
         from soundini_lab.study import find_edits, key_path, write_study
         from soundini_lab.suite import read_suite
 
-        check_page(self.output, "HTML", ".html")
+        if self.output.suffix.lower() != ".html":
+            raise ConfigError(
+                "{page}: the page is HTML; choose a name that ends in .html", page=self.output
+            )
         if not self.force:
             keep_other_files([self.output, key_path(self.output)])
         folder = self.data or self.suite.parent
@@ -56,18 +59,22 @@ class Tally:
     """The files that viewers saved."""
 
     def run(self) -> int:
-        from soundini_lab.study import read_votes, tally
+        from soundini_lab.study import read_answers, read_key, tally
 
-        tally(self.key, {})  # a bad key ends the command
-        failures, usable = Failures(), []
+        pairs, failures = read_key(self.key), Failures()
+        votes, file_of_viewer = [], {}
         for path in self.votes:
             with failures.reported(path):
-                tally(self.key, read_votes([path])[0])
-                usable.append(path)
-        votes, warnings = read_votes(usable)
-        for warning in warnings:
-            print_warning(warning)
-        for result in tally(self.key, votes):
+                answers = read_answers(path, pairs)
+                if first := file_of_viewer.get(answers.viewer):
+                    files = {"file": path, "other": first}
+                    print_warning(
+                        Message("{file}: ignored, because it has the same votes as {other}", files)
+                    )
+                else:
+                    file_of_viewer[answers.viewer] = path
+                    votes += answers.votes
+        for result in tally(pairs, votes):
             interval = f"{result.low:.0%} to {result.high:.0%}, {result.votes} votes"
             names = f"{result.variant} preferred to {result.other}"
             print(f"{result.question:<10}{names}: {result.share:.0%} ({interval})")

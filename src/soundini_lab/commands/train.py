@@ -1,26 +1,21 @@
-"""The commands that train models."""
+"""The command ``soundini train``, with a subcommand for each network."""
 
+import os
 import sys
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Literal
 
-import tyro
-from tyro.conf import Positional, UseAppendAction, arg
+from tyro.conf import Positional, UseAppendAction, arg, subcommand
 
-from soundini.base.files import file_hash, home_folder
-from soundini.cli.files import strip, write_png
+from soundini.base.files import home_folder
 from soundini.config.presets import override
-from soundini.errors import ConfigError, MediaError, first_few
-from soundini.models.store import SMALL_PACK, ready_weights
+from soundini.errors import ConfigError
 
 if TYPE_CHECKING:
-    from soundini_lab.loop import Workers
-    from soundini_lab.recipes import SoundEncoderRecipe, SoundHeadRecipe, TrainRecipe
-    from soundini_lab.sound_encoder import ClipTargets
-
-MANIFEST = "vggsound.csv"
+    from soundini_lab.loop import TrainEvent
+    from soundini_lab.recipes import TrainRecipe
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -54,29 +49,13 @@ class TrainPrior(RunOptions):
     start: Annotated[str | None, arg(metavar="FOLDER|paper-small")] = None
     """A slim prior to train further, or paper-small for the shipped one. Default: random weights."""
 
-    def run(self) -> int:
-        from soundini.models.arithmetic import pick_dtype
-        from soundini.models.compute import pick_device
-        from soundini.models.config import slim_folder
-        from soundini_lab import slim_prior
-        from soundini_lab.loop import Workers
-        from soundini_lab.photographs import LabelledImages
+    def run(self) -> None:
         from soundini_lab.recipes import SlimRecipe
+        from soundini_lab.slim_prior import make_prior
 
         recipe = self.settings(SlimRecipe)
-        slim_prior.check_output(self.output)
-        prior = slim_prior.new_slim_prior(recipe, pick_dtype(recipe.dtype, pick_device("cpu")))
-        if self.start is not None:
-            start = slim_folder() if self.start == SMALL_PACK else Path(self.start)
-            slim_prior.take_weights(prior, start)
-        images = LabelledImages(self.data, evenness=recipe.evenness)
-        workers = Workers.join()
-        events = slim_prior.train_slim_prior(prior, images, recipe, self.run_folder, workers)
-        watch(events, self.run_folder, "prior", quiet=not workers.first)
-        if workers.first:
-            slim_prior.write_slim_prior(prior, recipe, self.output)
-        workers.leave()
-        return 0
+        events = make_prior(self.data, self.start, recipe, self.run_folder, self.output)
+        _watch(events, "prior")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -90,22 +69,13 @@ class TrainVqgan(RunOptions):
     start: Annotated[Path | None, arg(metavar="FOLDER")] = None
     """Folder of a VQGAN to train further. Default: random weights."""
 
-    def run(self) -> int:
-        from soundini.models.arithmetic import pick_dtype
-        from soundini.models.compute import pick_device
-        from soundini.models.vqgan import load_vqgan
-        from soundini_lab.photographs import LabelledImages
+    def run(self) -> None:
         from soundini_lab.recipes import VqganRecipe
-        from soundini_lab.vqgan import begin_vqgan, train_vqgan, write_vqgan
+        from soundini_lab.vqgan import make_vqgan
 
         recipe = self.settings(VqganRecipe)
-        images = LabelledImages(self.data, evenness=recipe.evenness)
-        vqgan = begin_vqgan(images, recipe) if self.start is None else load_vqgan(self.start)
-        dtype = pick_dtype(recipe.dtype, pick_device("cpu"))
-        events = train_vqgan(vqgan, images, recipe, self.run_folder, dtype)
-        watch(events, self.run_folder, "VQGAN")
-        write_vqgan(vqgan, self.output)
-        return 0
+        events = make_vqgan(self.data, self.start, recipe, self.run_folder, self.output)
+        _watch(events, "VQGAN")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -120,19 +90,13 @@ class TrainSceneParser(RunOptions):
     start: Annotated[Path | None, arg(metavar="FOLDER")] = None
     """Folder with the scene.safetensors to start from. Default: weights of ImageNet."""
 
-    def run(self) -> int:
-        from soundini.scene.parser import WEIGHTS_FILE
-        from soundini_lab.loop import write_half
+    def run(self) -> None:
         from soundini_lab.recipes import SceneRecipe
-        from soundini_lab.scenes import LabelledScenes, SceneNetwork, begin_parser, train_parser
+        from soundini_lab.scenes import make_parser
 
         recipe = self.settings(SceneRecipe)
-        scenes = LabelledScenes(self.data)
-        network = SceneNetwork.load(self.start) if self.start else begin_parser(recipe.seed)
-        events = train_parser(network, scenes, recipe, self.run_folder, is_trained=bool(self.start))
-        watch(events, self.run_folder, "scene parser")
-        write_half(network.state_dict(), self.output / WEIGHTS_FILE)
-        return 0
+        events = make_parser(self.data, self.start, recipe, self.run_folder, self.output)
+        _watch(events, "scene parser")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -154,32 +118,13 @@ class TrainEar(RunOptions):
     sources: Annotated[Path | None, arg(metavar="CSV")] = None
     """The repositories with recordings. Default: ear-sources.csv in soundini_lab/recipes."""
 
-    def run(self) -> int:
-        from soundini_lab.ear import head
-        from soundini_lab.ear.copies import without_copies
-        from soundini_lab.ear.corpus import load_recordings
-        from soundini_lab.ear.mixtures import Mixtures
-        from soundini_lab.ear.sources import CACHE, SOURCES, fill_cache, read_sources
-        from soundini_lab.ear.teacher import Teacher
-        from soundini_lab.ear.training import Lessons, distil, new_network
+    def run(self) -> None:
+        from soundini_lab.ear.head import make_ear
         from soundini_lab.recipes import EarRecipe
 
-        recipe, cache = self.settings(EarRecipe), self.run_folder / CACHE
-        sources, teacher = read_sources(self.sources or SOURCES), Teacher.read(self.teacher)
-        watch(fill_cache(sources, self.clones, self.data, teacher, cache), self.run_folder, "ear")
-        recordings = without_copies(load_recordings(cache, sources, self.data), cache)
-        mixtures = Mixtures([each for each in recordings if each.split == "train"])
-        lessons = Lessons(mixtures, teacher, recipe)
-        network = new_network(lessons, recipe.seed)
-        watch(distil(network, lessons, recipe, self.run_folder), self.run_folder, "ear")
-        labelled = Mixtures(
-            [each for each in mixtures.recordings if each.labels and each.seconds >= 2], head.VOICED
-        )
-        examples = head.hear_examples(network, labelled, recipe.seed)
-        outputs = head.fit_outputs(network, examples, recipe.seed)
-        head.write_ear(network, outputs, self.output)
-        print(self.output)
-        return 0
+        inputs = self.data, self.clones, self.sources, self.teacher
+        events = make_ear(*inputs, self.settings(EarRecipe), self.run_folder, self.output)
+        _watch(events, "ear")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -205,155 +150,71 @@ class TrainSoundEncoder(RunOptions):
     device: Annotated[str, arg(metavar="NAME")] = "auto"
     """The device, such as cpu or cuda."""
 
-    def run(self) -> int:
-        import torch
-
-        from soundini.models.checkpoints.files import NOTE, write_safetensors
-        from soundini.models.compute import multiplies_bfloat16, pick_device
-        from soundini_lab.loop import Workers
-        from soundini_lab.recipes import SoundEncoderRecipe, SoundHeadRecipe, names_network
-        from soundini_lab.sound_encoder import new_encoder, train_sound_encoder
+    def run(self) -> None:
+        from soundini.models.store import ready_weights
+        from soundini_lab.recipes import SoundEncoderRecipe, SoundHeadRecipe, is_head_recipe
+        from soundini_lab.sound_encoder import find_clips, make_encoder
+        from soundini_lab.sound_head import make_head
 
         if self.output.suffix != ".safetensors":
             raise ConfigError(
                 "{output} must end in .safetensors; choose another name", output=self.output
             )
-        if self.recipe is not None and names_network(self.recipe):
-            return self._train_head(self.settings(SoundHeadRecipe))
-        recipe = self.settings(SoundEncoderRecipe)
-        workers = Workers.join()
-        device = pick_device(self.device)
-        targets = self._targets(recipe, workers)
-        encoder = new_encoder(recipe.seed).to(device)
-        dtype = torch.bfloat16 if multiplies_bfloat16(device) else None
-        events = train_sound_encoder(
-            encoder, targets, recipe, self.run_folder, workers, autocast=dtype
-        )
-        watch(events, self.run_folder, "sound encoder", quiet=not workers.first)
-        if workers.first:
-            state = {name: value.cpu() for name, value in encoder.state_dict().items()}
-            note = {NOTE: "trained by soundini train sound-encoder"}
-            print(write_safetensors(self.output, state, note))
-        workers.leave()
-        return 0
-
-    def _train_head(self, recipe: SoundHeadRecipe) -> int:
-        import torch
-
-        from soundini.cli.progress import counter
-        from soundini.models.joint.paper import ClipTowers
-        from soundini.sound.hearing.ear import EAR_FILE
-        from soundini_lab.data import read_manifest
-        from soundini_lab.loop import write_half
-        from soundini_lab.sound_head import HeadData, check_effects, new_head, train_head
-        from soundini_lab.sound_views import cached_views
-
-        rows = read_manifest(self.manifest or self.data / "sounds.csv")
-        pictures = {
-            self.data / row["path"]: row["label"] for row in read_manifest(self.data / "images.csv")
-        }
-        check_effects([*pictures.values(), *(row["effect"] for row in rows if row.get("effect"))])
-        clip = ClipTowers.from_folder(ready_weights(self.clip).parent)
-        cache = (self.cache or home_folder()) / "sound_views" / file_hash(EAR_FILE)[:16]
-        views, damaged = [], {}
-        with counter() as progress:
-            for row in progress.track(rows, description="listening to recordings"):
-                try:
-                    views.append(cached_views(self.data / row["path"], cache))
-                except (MediaError, OSError) as error:
-                    damaged[row["path"]] = str(error)
-        _print_ignored([], damaged)
-        recipe.check_batch(len(views))
-        data = HeadData.of(
-            [row for row in rows if row["path"] not in damaged], torch.stack(views), pictures, clip
-        )
-        head = new_head(data, recipe)
-        watch(train_head(head, data, recipe, self.run_folder), self.run_folder, "sound encoder")
-        write_half(head.state_dict(), self.output)
-        print(self.output)
-        return 0
-
-    def _targets(self, recipe: SoundEncoderRecipe, workers: Workers) -> ClipTargets:
-        """Load CLIP's embeddings of the clips, computing missing ones."""
-        from soundini.models.compute import pick_device
-        from soundini.models.joint.paper import ClipTowers
-        from soundini.models.state_files import read_state
-        from soundini_lab.sound_encoder import ClipTargetCache, find_files, read_manifest
-
-        available, missing = find_files(
-            read_manifest(self.manifest or self.data / MANIFEST), self.data
-        )
-        weights = ready_weights(self.clip)
-        towers = ClipTowers(read_state(weights)).to(pick_device(self.device))
-        folder = self.cache or home_folder() / "clip_targets"
-        cache = ClipTargetCache(folder, towers, file_hash(weights))
-        seen = cache.fill(available, workers, threads=recipe.loaders)
-        watch(seen, self.run_folder, "sound encoder", quiet=not workers.first)
-        targets = cache.read(available)
-        if workers.first:
-            _print_ignored([clip.stem for clip in missing], targets.damaged)
-        return targets
-
-
-def _print_ignored(missing: Sequence[str], damaged: Mapping[str, str]) -> None:
-    parts = []
-    if missing:
-        parts.append(f"{len(missing)} missing ({first_few(missing)})")
-    if damaged:
-        first = next(iter(damaged.values()))
-        parts.append(f"{len(damaged)} damaged ({first_few(damaged)}; the first: {first})")
-    if parts:
-        print(f"soundini: clips left out: {', '.join(parts)}", file=sys.stderr)
-
-
-What = (
-    Annotated[TrainPrior, tyro.conf.subcommand("prior")]
-    | Annotated[TrainSoundEncoder, tyro.conf.subcommand("sound-encoder")]
-    | Annotated[TrainEar, tyro.conf.subcommand("ear")]
-    | Annotated[TrainSceneParser, tyro.conf.subcommand("scene-parser")]
-    | Annotated[TrainVqgan, tyro.conf.subcommand("vqgan")]
-)
+        if self.recipe is not None and is_head_recipe(self.recipe):
+            manifest, recipe = (
+                self.manifest or self.data / "sounds.csv",
+                self.settings(SoundHeadRecipe),
+            )
+            inputs = self.data, manifest, ready_weights(self.clip), self.cache or home_folder()
+            events = make_head(*inputs, recipe, self.run_folder, self.output)
+        else:
+            recipe = self.settings(SoundEncoderRecipe)
+            clips = find_clips(self.manifest or self.data / "vggsound.csv", self.data)
+            inputs = clips, ready_weights(self.clip), self.cache or home_folder() / "clip_targets"
+            events = make_encoder(*inputs, recipe, self.run_folder, self.output, self.device)
+        _watch(events, "sound encoder")
 
 
 @dataclass(frozen=True)
 class Train:
     """Train models on your own data."""
 
-    what: What
+    what: (
+        Annotated[TrainPrior, subcommand("prior")]
+        | Annotated[TrainSoundEncoder, subcommand("sound-encoder")]
+        | Annotated[TrainEar, subcommand("ear")]
+        | Annotated[TrainSceneParser, subcommand("scene-parser")]
+        | Annotated[TrainVqgan, subcommand("vqgan")]
+    )
 
     def run(self) -> int:
-        return self.what.run()
+        self.what.run()
+        if _is_first_process():
+            print(self.what.output)
+        return 0
 
 
-def watch(events: Iterable[object], folder: Path, what: str, *, quiet: bool = False) -> None:
-    """Run a training to its end, show its progress, and save its sample pictures in ``folder``.
+def _is_first_process() -> bool:
+    """Return false in all but one of the processes that ``torchrun`` started."""
+    return os.environ.get("RANK", "0") == "0"
 
-    ``quiet`` shows and saves nothing. Use it for all processes of a run except the first.
-    """
+
+def _watch(events: Iterable[TrainEvent], network: str) -> None:
+    """Run a training to its end, and show its progress."""
     from soundini.cli.progress import counter
     from soundini.events import PicturesSeen
-    from soundini_lab.loop import SamplesReady, TrainStep
+    from soundini_lab.loop import TrainStep
 
-    if quiet:
-        for _ in events:
-            pass
-        return
-    with counter() as progress:
-        task = progress.add_task(f"training the {what}", total=None)
+    progress = counter()
+    progress.disable = not _is_first_process()
+    with progress:
+        task = progress.add_task(f"training the {network}", total=None)
         for event in events:
             match event:
-                case str():
-                    progress.print(event)
+                case str() if not progress.disable:
+                    print(event, file=sys.stderr)
                 case PicturesSeen(done, total):
-                    progress.update(
-                        task, completed=done, total=total, description="looking at pictures"
-                    )
+                    progress.update(task, completed=done, total=total, description="reading files")
                 case TrainStep(step, total, loss):
-                    progress.update(
-                        task,
-                        completed=step,
-                        total=total,
-                        description=f"training the {what}, loss {loss:.4f}",
-                    )
-                case SamplesReady(step, pictures):
-                    write_png(folder / f"samples-{step:06d}.png", strip([list(pictures.values())]))
+                    words = f"training the {network}, loss {loss:.4f}"
+                    progress.update(task, completed=step, total=total, description=words)

@@ -1,1 +1,1 @@
-"""Train the ear: read public recordings, distil YAMNet on mixtures of them, and fit a head on their labels."""
+"""Train the *ear*, soundini's sound classifier: read public recordings, distil YAMNet on mixtures of them, and fit a head."""

@@ -1,4 +1,8 @@
-"""Keep copies of held-out recordings out of the training. Games and apps share many of their sounds."""
+"""Keep copies of held-out recordings out of the training of the sound classifier. Games and apps share many of their sounds.
+
+Candidates are found by the features of the *teacher*, YAMNet, and confirmed by correlating their spectral fingerprints. A
+recording's *origin* is its repository, and its *split* is ``train``, ``dev`` or ``test``.
+"""
 
 import json
 from collections.abc import Iterator, Sequence
@@ -12,25 +16,30 @@ from soundini_lab.ear.corpus import Recording, load_recordings
 from soundini_lab.ear.sources import CACHE, OWN, read_sources
 from soundini_lab.runs import short_hash
 
-ESC_FOLD, TEXTURES = "caitlinnguyen0/ESC-50", "emannes/sound-textures"
-"""Test sets that stay whole."""
-_CANDIDATES = 8
-_ALIKE, _SAME = 0.65, 0.96
-"""Cosines of the teacher's features above which fingerprints are compared, and above which they need not be."""
-_CORRELATION = 0.6
-_FRAME = 1024
+ESC_FOLD = "caitlinnguyen0/ESC-50"
+TEXTURES = "emannes/sound-textures"
+_WHOLE_TEST_SETS = (ESC_FOLD, TEXTURES)
+"""Origins from which no recording is removed."""
+_MAX_CANDIDATES = 8
+_CANDIDATE_COSINE = 0.65
+"""Cosine of the teacher's features above which fingerprints are compared."""
+_COPY_COSINE = 0.96
+"""Cosine above which two recordings are copies, whatever their fingerprints."""
+_COPY_CORRELATION = 0.6
+_HOP_SAMPLES = 1024
+"""Samples between two rows of a fingerprint."""
 _BAND_EDGES = (2, 4, 7, 10, 14, 19, 26, 35, 47, 63, 85)
 """Bins of a fingerprint's bands. They end below 4 kHz, which every copy keeps."""
 
 
-def of_split(run: Path, own: Path, split: str) -> list[Recording]:
+def of_split(run: Path, data: Path, split: str) -> list[Recording]:
     """Load the recordings of a split from the folder of a training with the shipped sources."""
-    recordings = without_copies(load_recordings(run / CACHE, read_sources(), own), run / CACHE)
+    recordings = without_copies(load_recordings(run / CACHE, read_sources(), data), run / CACHE)
     return [each for each in recordings if each.split == split]
 
 
-def labelled(run: Path, own: Path, split: str) -> list[Recording]:
-    return [each for each in of_split(run, own, split) if each.labels]
+def labelled(run: Path, data: Path, split: str) -> list[Recording]:
+    return [each for each in of_split(run, data, split) if each.labels]
 
 
 def without_copies(recordings: Sequence[Recording], cache: Path) -> list[Recording]:
@@ -38,59 +47,59 @@ def without_copies(recordings: Sequence[Recording], cache: Path) -> list[Recordi
     listed = [(each.origin, each.name, each.split) for each in recordings]
     path = cache / f"copies-{short_hash({'recordings': listed})}.json"
     if not path.exists():
-        copies = {*_of_one_upload(recordings), *_alike(recordings)}
+        copies = {*_cut_from_test_uploads(recordings), *_acoustic_copies(recordings)}
         write_whole(path, json.dumps([each in copies for each in recordings]))
     marks = json.loads(path.read_bytes())
     return [each for each, is_copy in zip(recordings, marks, strict=True) if not is_copy]
 
 
-def _of_one_upload(recordings: Sequence[Recording]) -> Iterator[Recording]:
+def _cut_from_test_uploads(recordings: Sequence[Recording]) -> Iterator[Recording]:
     """Yield what was cut from the same upload to Freesound as a test recording."""
     tested = {each.freesound_id for each in recordings if each.split == "test"} - {""}
     return (each for each in recordings if each.split != "test" and each.freesound_id in tested)
 
 
-def _alike(recordings: Sequence[Recording]) -> set[Recording]:
-    """Find copies by ear. The test has precedence over the development split, and both over training.
+def _acoustic_copies(recordings: Sequence[Recording]) -> set[Recording]:
+    """Find the recordings to drop as copies of others. The split ``test`` has precedence over ``dev``, and both over ``train``.
 
-    A copy in the labelled folder removes the held-out one, because other models may have learned from that folder.
+    A copy in the data folder removes the held-out one, because other models may have learned from that folder.
     """
     features = np.stack([each.features for each in recordings]).astype(np.float32)
     features -= features.mean(0)
     features /= np.linalg.norm(features, axis=1, keepdims=True) + 1e-6
     splits = np.array([each.split for each in recordings])
     held_out = [n for n, each in enumerate(recordings) if each.split != "train" and each.labels]
-    held_out.sort(
-        key=lambda n: (recordings[n].origin not in (ESC_FOLD, TEXTURES), splits[n] != "test")
-    )
+    held_out.sort(key=lambda n: (recordings[n].origin not in _WHOLE_TEST_SETS, splits[n] != "test"))
     dropped: set[Recording] = set()
     for index, cosines in zip(held_out, features[held_out] @ features.T, strict=True):
-        if (one := recordings[index]) in dropped:
+        if (recording := recordings[index]) in dropped:
             continue
         near = [
             n
-            for n in np.flatnonzero(cosines > _ALIKE).tolist()
-            if recordings[n].origin != one.origin or splits[n] != one.split
+            for n in np.flatnonzero(cosines > _CANDIDATE_COSINE).tolist()
+            if recordings[n].origin != recording.origin or splits[n] != recording.split
         ]
         near.sort(key=lambda n: -cosines[n])
         copies = [
             recordings[n]
             for rank, n in enumerate(near)
-            if (cosines[n] > _SAME and splits[n] != one.split)
-            or (rank < _CANDIDATES and are_copies(one, recordings[n]))
+            if (cosines[n] > _COPY_COSINE and splits[n] != recording.split)
+            or (rank < _MAX_CANDIDATES and are_copies(recording, recordings[n]))
         ]
-        is_learned = any((each.origin, each.split) == (OWN, "train") for each in copies)
-        is_tested = any(
+        is_in_training = any((each.origin, each.split) == (OWN, "train") for each in copies)
+        is_in_test = any(
             each.split == "test" and each.labels and each not in dropped for each in copies
         )
-        gives_way = is_learned or (is_tested and one.split == "dev")
-        dropped.update([one] if gives_way and one.origin not in (ESC_FOLD, TEXTURES) else copies)
-    return {each for each in dropped if each.origin not in (ESC_FOLD, TEXTURES)}
+        drops_itself = is_in_training or (is_in_test and recording.split == "dev")
+        dropped.update(
+            [recording] if drops_itself and recording.origin not in _WHOLE_TEST_SETS else copies
+        )
+    return {each for each in dropped if each.origin not in _WHOLE_TEST_SETS}
 
 
-def are_copies(one: Recording, two: Recording) -> bool:
+def are_copies(first: Recording, second: Recording) -> bool:
     """Return whether the fingerprints correlate at some offset, over at least half of the shorter one."""
-    a, b = _fingerprint(one), _fingerprint(two)
+    a, b = _fingerprint(first), _fingerprint(second)
     size = 1 << (len(a) + len(b)).bit_length()
 
     def correlate(x: np.ndarray, y: np.ndarray) -> np.ndarray:
@@ -102,16 +111,18 @@ def are_copies(one: Recording, two: Recording) -> bool:
     energy_b = correlate(ones_a, (b**2).sum(1, keepdims=True))
     overlaps = correlate(ones_a, ones_b) >= min(len(a), len(b)) / 2 + 2
     correlations = correlate(a, b) / np.sqrt(np.abs(energy_a * energy_b) + 1e-3)
-    return bool((correlations[overlaps] > _CORRELATION).any())
+    return bool((correlations[overlaps] > _COPY_CORRELATION).any())
 
 
 @lru_cache(maxsize=16_384)
 def _fingerprint(recording: Recording) -> np.ndarray:
     """Compute the fine structure, which survives a change of level, colour or codec: ``[frames, bands]``."""
-    waveform = recording.waveform(0, len(recording.samples) // _FRAME * _FRAME)
+    waveform = recording.waveform(0, len(recording.samples) // _HOP_SAMPLES * _HOP_SAMPLES)
     thinned = waveform.reshape(-1, 4) @ np.ones(4, np.float32)
-    frames = np.lib.stride_tricks.sliding_window_view(thinned, _FRAME // 2)[:: _FRAME // 4]
-    power = np.abs(np.fft.rfft(frames * np.hanning(_FRAME // 2))) ** 2
+    frames = np.lib.stride_tricks.sliding_window_view(thinned, _HOP_SAMPLES // 2)[
+        :: _HOP_SAMPLES // 4
+    ]
+    power = np.abs(np.fft.rfft(frames * np.hanning(_HOP_SAMPLES // 2))) ** 2
     bands = np.add.reduceat(power, np.multiply(2, _BAND_EDGES), 1)[:, :-1]
     levels = np.log(bands + bands.max() * 1e-6 + 1e-12)
     changes = levels[2:] - levels[:-2]

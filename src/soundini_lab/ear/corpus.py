@@ -1,4 +1,8 @@
-"""The cached recordings, with their labels and their split."""
+"""Load the recordings that the training of the sound classifier has cached, with their labels and their split.
+
+The *teacher* is YAMNet. A *class* is one of its sounds, such as ``Thunder``. Classes for which an edit shows the same thing
+(the same *picture*) count as equally right. A *kind* is one of the eight coarser labels of the user's data folder.
+"""
 
 import re
 from collections.abc import Iterable, Iterator
@@ -28,6 +32,7 @@ KIND_CLASS = {
 }
 """The class that each of the eight kinds of the labelled data folder teaches."""
 LEVEL_SAMPLES = RATE // 10
+"""Samples over which a level is measured."""
 _FREESOUND = re.compile(r"(?<![\d-])\d-(\d+)-[A-Z]\b|(?:^|/)(\d{3,})(?:-\d-\d+-\d+\.|__)")
 """Freesound's number in a name of ESC-50, of UrbanSound8K, or of a download."""
 
@@ -41,7 +46,7 @@ class Recording:
         labels: classes that its name or its collection gives it; often none.
         samples: ``int16``, mapped from the cache.
         features: the teacher's, of its loudest seconds.
-        logits: likewise.
+        logits: the teacher's, of the same seconds.
     """
 
     origin: str
@@ -58,7 +63,7 @@ class Recording:
 
     @property
     def source(self) -> str:
-        """The repository that it comes from, also if it is in the labelled data folder."""
+        """The repository that the recording comes from, also if it was copied into the data folder."""
         return "/".join(self.name.split("/")[:2]) if self.origin == OWN else self.origin
 
     @property
@@ -81,9 +86,9 @@ class Recording:
         return self.samples[first:stop] / np.float32(FULL_SCALE)
 
 
-def load_recordings(cache: Path, sources: Iterable[Repository], own: Path) -> list[Recording]:
+def load_recordings(cache: Path, sources: Iterable[Repository], data: Path) -> list[Recording]:
     """Load and label the recordings of all splits. They still include copies of each other."""
-    recordings = list(_own(cache, own))
+    recordings = list(_of_data_folder(cache, data))
     for source in sources:
         for each in _cached(cache, source.repository, source.split):
             labels = labels_of(each.origin, each.name, each.seconds, is_test=each.split == "test")
@@ -108,7 +113,7 @@ def _cached(cache: Path, origin: str, split: str) -> Iterator[Recording]:
         yield Recording(origin, name, split, (), *arrays)
 
 
-def _own(cache: Path, folder: Path) -> Iterator[Recording]:
+def _of_data_folder(cache: Path, folder: Path) -> Iterator[Recording]:
     """Yield the recordings of the labelled data folder, named by where they come from. Its held-out side is for the test."""
     rows = [row for row in read_manifest(folder / "sounds.csv") if row["label"] in SOUND_CLASS]
     cached = {each.name: each for each in _cached(cache, OWN, "train")}

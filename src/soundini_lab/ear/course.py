@@ -1,4 +1,8 @@
-"""Train the network that names a sound by its course. ``soundini.sound.hearing.course`` runs its weights without torch."""
+"""Train the network that tells sounds of nature apart by their *course*: how level and spectrum develop over several seconds.
+
+``soundini.sound.hearing.course`` runs its weights without torch, and ``bench/train_voices_and_course.py`` writes them. Its
+*answers* are the effects in ``NATURE``, and one more for any other sound.
+"""
 
 from collections import Counter
 from collections.abc import Sequence
@@ -10,6 +14,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 from tqdm import trange
 
+from soundini.models.state_files import seeded
 from soundini.sound.hearing.course import LONGEST, NATURE, SHORTEST, describe_course
 from soundini.sound.hearing.spectra import COLUMN_SAMPLES, RATE, band_magnitudes
 from soundini.sound.hearing.table import read_table
@@ -23,17 +28,25 @@ from soundini_lab.ear.voices import clean_voices
 
 _OTHER = len(NATURE)
 _CHANCES = {"explosion": 0.05, "underwater": 0.05, "rain": 0.12, "gust": 0.11, "thunderstorm": 0.1}
-"""Of a kind, to be drawn. The others have 0.09, and what is left goes to all other sounds."""
+"""Chance that an example is of an effect. Unlisted effects have 0.09, and what is left goes to all other sounds."""
 _FAULTS = {field.with_wind: 0.12, field.with_automatic_gain: 0.15, field.clipped: 0.1}
-_ALTERED, _VOICED, _MADE_STORMS = 0.7, 0.3, 0.4
-"""Shares of the examples with another microphone and with a voice, and of the storms that are made of rain and a clap."""
-_WIDTH, _STEPS, _BATCH, _RATE, _DECAY = 256, 2000, 256, 0.003, 3.0
+"""Faults of a recorder, with the chance of each."""
+_ALTERED_SHARE = 0.7
+"""Share of the examples with another speed and microphone."""
+_VOICED_SHARE = 0.3
+_MIXED_STORM_SHARE = 0.4
+"""Share of the storms that are mixed from rain and a clap of thunder."""
+_HIDDEN_UNITS = 256
+_STEPS = 2000
+_BATCH = 256
+_LEARNING_RATE = 0.003
+_WEIGHT_DECAY = 3.0
 _OFFSETS = {"gust": 1.0, "explosion": -0.8, "": 0.4}
-"""Added to the logits, as the development split asked. The last is for any other sound."""
+"""Added to the logits, as tuned on the development split. The last is for any other sound."""
 
 
 class Courses:
-    """Draws altered parts of labelled recordings. A large origin counts less than its size."""
+    """Draws altered parts of labelled recordings. A repository with many recordings gets less than its share."""
 
     def __init__(self, recordings: Sequence[Recording]) -> None:
         self._voices = clean_voices(recordings)
@@ -52,14 +65,14 @@ class Courses:
         right, waveform = _answers(main), main.waveform()
         length = int(min(rng.uniform(SHORTEST, 1.4 * LONGEST), LONGEST) * COLUMN_SAMPLES)
         is_clap = NATURE.index("thunderstorm") in right and evenness(main) < STEADY
-        if is_clap and rng.random() < _MADE_STORMS:
+        if is_clap and rng.random() < _MIXED_STORM_SHARE:
             rain = self._choose(NATURE.index("rain"), rng)
             seconds = length / RATE
             waveform = with_event(
                 rain, main, seconds, rng.uniform(3, 14), rng.uniform(0, 0.6 * seconds)
             )
-        lasts = evenness(main) > STEADY / 3  # otherwise only its tail may be cut out
-        first = rng.integers(max(1, len(waveform) - length)) * lasts
+        is_sustained = evenness(main) > STEADY / 3  # otherwise only its tail may be cut out
+        first = rng.integers(max(1, len(waveform) - length)) * is_sustained
         columns = self._altered(waveform[first : first + length], rng)
         return describe_course(columns), np.isin(range(_OTHER + 1), right)
 
@@ -67,12 +80,12 @@ class Courses:
         return self._kinds[answer][rng.choice(len(self._kinds[answer]), p=self._chances[answer])]
 
     def _altered(self, waveform: np.ndarray, rng: np.random.Generator) -> np.ndarray:
-        if is_altered := rng.random() < _ALTERED:
+        if is_altered := rng.random() < _ALTERED_SHARE:
             waveform = soxr.resample(waveform, RATE * 2 ** rng.normal(0, 0.12), RATE, "QQ")
             for fault, share in _FAULTS.items():
                 if rng.random() < share:
                     waveform = fault(waveform, rng)
-        if is_voiced := rng.random() < _VOICED:
+        if is_voiced := rng.random() < _VOICED_SHARE:
             voice = self._voices[rng.integers(len(self._voices))]
             waveform = field.mixed(waveform, voice.waveform(), rng.uniform(-5, 18))
         columns = band_magnitudes(field.normalised(waveform))
@@ -88,24 +101,26 @@ def _answers(recording: Recording) -> list[int]:
 def train_course(
     recordings: Sequence[Recording], examples: int = 24_000, seed: int = 0
 ) -> dict[str, Tensor]:
-    """Return the weights, which do not know how often each answer was right. Voices are taken out by the shipped network."""
+    """Return the weights, without a bias towards frequent answers. The shipped network removes the voices from the examples."""
     courses, numbers = Courses(recordings), trange(examples, desc="course", disable=None)
     drawn = zip(*(courses.draw(np.random.default_rng([seed, n])) for n in numbers), strict=True)
     described, right = (torch.from_numpy(np.stack(each)) for each in drawn)
     mean, spread = described.mean(0), described.std(0) + 1e-3
     x, prior = (described - mean) / spread, (right.float().mean(0) + 1e-3).log()
-    with torch.random.fork_rng(devices=[]):
-        torch.manual_seed(seed)
-        hidden, logits = nn.Linear(x.shape[1], _WIDTH), nn.Linear(_WIDTH, right.shape[1])
+    with seeded(seed):
+        hidden, logits = (
+            nn.Linear(x.shape[1], _HIDDEN_UNITS),
+            nn.Linear(_HIDDEN_UNITS, right.shape[1]),
+        )
         optimizer = torch.optim.AdamW(
-            [*hidden.parameters(), *logits.parameters()], weight_decay=_DECAY
+            [*hidden.parameters(), *logits.parameters()], weight_decay=_WEIGHT_DECAY
         )
         for step in range(_STEPS):
-            optimizer.param_groups[0]["lr"] = _RATE * (1 - step / _STEPS)
+            optimizer.param_groups[0]["lr"] = _LEARNING_RATE * (1 - step / _STEPS)
             rows = torch.randint(len(x), [_BATCH])
-            said = logits(F.dropout(hidden(F.dropout(x[rows], 0.2)).relu(), 0.4))
+            scores = logits(F.dropout(hidden(F.dropout(x[rows], 0.2)).relu(), 0.4))
             optimizer.zero_grad()
-            label_loss(said + prior, right[rows]).backward()
+            label_loss(scores + prior, right[rows]).backward()
             optimizer.step()
     kernel = hidden.weight.detach() / spread
     offsets = torch.tensor([_OFFSETS.get(name, 0.0) for name in (*NATURE, "")])

@@ -1,6 +1,11 @@
-"""Fit the ear's head on the labels, with the network frozen, and write the weights that ``Ear`` reads."""
+"""Train the *ear*, our sound classifier, for ``soundini train ear``.
+
+Its network is first distilled from the *teacher*, YAMNet. Then the network is frozen, and a linear head is fitted on the labels.
+A class's *picture* is what an edit shows for it, and all classes with the right picture count as right.
+"""
 
 import json
+from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
 
@@ -9,36 +14,75 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
+from soundini.models.state_files import seeded
 from soundini.sound.hearing.course import NATURE
 from soundini.sound.hearing.table import read_table
+from soundini_lab.ear.copies import without_copies
+from soundini_lab.ear.corpus import load_recordings
 from soundini_lab.ear.mixtures import Mixtures
 from soundini_lab.ear.network import EarNetwork
-from soundini_lab.ear.sources import loud_windows
-from soundini_lab.ear.training import Components, label_loss
-from soundini_lab.loop import write_tensors
+from soundini_lab.ear.sources import CACHE, SOURCES, fill_cache, loud_windows, read_sources
+from soundini_lab.ear.teacher import Teacher
+from soundini_lab.ear.training import Components, Lessons, distil, label_loss
+from soundini_lab.loop import TrainEvent, write_tensors
+from soundini_lab.recipes import EarRecipe
 
 _FEATURES = 256
-_STEPS, _BATCH, _RATE = 300, 512, 0.003
-_DECAY = 0.05
+_STEPS = 300
+_BATCH = 512
+_LEARNING_RATE = 0.003
+_WEIGHT_DECAY = 0.05
 _TEMPERATURE = 1.33
-"""Divides the scores, which are too sure of recordings from other origins."""
-_PRIOR, _RAREST = 0.5, 0.002
-"""How far the head forgets how often each picture was labelled, and the share that the rarest is taken to have."""
+"""Divides the scores, which are too confident on recordings from other origins."""
+_PRIOR_WEIGHT = 0.5
+"""How far the head forgets how often each picture was labelled."""
+_MIN_SHARE = 0.002
+"""Share of the labels that the rarest picture is taken to have."""
 _OFFSETS = {"music": 0.3, **dict.fromkeys(NATURE, 0.9)}
 """Added to the logits of the effects that users bring most often."""
-VOICED = 0.5
+_VOICED_SHARE = 0.5
 """Share of the head's altered windows over which somebody talks."""
-_UNUSED = ("to_", "tags", "labels")
+_TRAINING_LAYERS = ("to_", "tags", "labels")
+"""Prefixes of the layers that are not written."""
+
+
+def make_ear(
+    data: Path,
+    clones: Path,
+    sources_file: Path | None,
+    teacher_file: Path,
+    recipe: EarRecipe,
+    run: Path,
+    output: Path,
+) -> Iterator[TrainEvent]:
+    """Train a new ear on a data folder and on the clones of public repositories, and write it to a file."""
+    sources, teacher = read_sources(sources_file or SOURCES), Teacher.read(teacher_file)
+    yield from fill_cache(sources, clones, data, teacher, run / CACHE)
+    recordings = without_copies(load_recordings(run / CACHE, sources, data), run / CACHE)
+    recordings = [each for each in recordings if each.split == "train"]
+    lessons = Lessons(Mixtures(recordings), teacher, recipe)
+    with seeded(recipe.seed):
+        network = EarNetwork(lessons[0][2])
+    yield from distil(network, lessons, recipe, run)
+    labelled = [each for each in recordings if each.labels and each.seconds >= 2]
+    examples = _hear_examples(network, Mixtures(labelled, _VOICED_SHARE), recipe.seed)
+    state = network.state_dict()
+    weights = {n: x for n, x in state.items() if x.ndim and not n.startswith(_TRAINING_LAYERS)}
+    weights |= _fit_outputs(network, examples, recipe.seed)
+    weights = {name: x.half() if x.ndim > 1 else x for name, x in weights.items()}
+    write_tensors(weights, output, {"classes": json.dumps(list(read_table()))})
 
 
 class Examples(NamedTuple):
+    """For each window of sound: the network's features, which classes are right, and how often it is drawn."""
+
     hidden: Tensor
     right: Tensor
     chances: Tensor
 
 
 @torch.no_grad()
-def hear_examples(network: EarNetwork, mixtures: Mixtures, seed: int) -> Examples:
+def _hear_examples(network: EarNetwork, mixtures: Mixtures, seed: int) -> Examples:
     """Hear each labelled recording as it is, and as many altered windows."""
     rng, hidden, right = np.random.default_rng(seed), [], []
     recordings, count = mixtures.recordings, len(mixtures.recordings)
@@ -59,7 +103,7 @@ def hear_examples(network: EarNetwork, mixtures: Mixtures, seed: int) -> Example
     return Examples(*(each.flatten(0, 1) for each in fields))
 
 
-def fit_outputs(network: EarNetwork, examples: Examples, seed: int) -> dict[str, Tensor]:
+def _fit_outputs(network: EarNetwork, examples: Examples, seed: int) -> dict[str, Tensor]:
     """Return the three linear layers of the ear.
 
     Training adds the log share of each picture to its logit and listening does not, so classes without recordings stay possible.
@@ -74,15 +118,16 @@ def fit_outputs(network: EarNetwork, examples: Examples, seed: int) -> dict[str,
     def scores(x: Tensor) -> Tensor:
         return network.logits(x) + network.labels(x) + F.linear(project(x), head)
 
-    prior = _PRIOR * (chances @ right.float() / chances.sum() + _RAREST).log()
-    optimizer = torch.optim.Adam([head], weight_decay=_DECAY)
+    prior = _PRIOR_WEIGHT * (chances @ right.float() / chances.sum() + _MIN_SHARE).log()
+    optimizer = torch.optim.Adam([head], weight_decay=_WEIGHT_DECAY)
     for step in range(_STEPS):
-        optimizer.param_groups[0]["lr"] = _RATE * (1 - step / _STEPS)
+        optimizer.param_groups[0]["lr"] = _LEARNING_RATE * (1 - step / _STEPS)
         rows = chances.multinomial(_BATCH, True, generator=generator)
         optimizer.zero_grad()
         loss = label_loss(scores(hidden[rows]) + prior, right[rows])
         loss.backward()
         optimizer.step()
+    # Each output is linear in the features, so its weights are its responses to unit vectors.
     weights, units = {}, torch.eye(hidden.shape[1])
     for name, layer in {"logits": network.logits, "features": project, "scores": scores}.items():
         bias = layer(0 * units[:1])[0].detach()
@@ -92,9 +137,3 @@ def fit_outputs(network: EarNetwork, examples: Examples, seed: int) -> dict[str,
     for name in ("scores.weight", "scores.bias"):
         weights[name] = weights[name] / _TEMPERATURE
     return weights
-
-
-def write_ear(network: EarNetwork, outputs: dict[str, Tensor], path: Path) -> None:
-    state = {n: x for n, x in network.state_dict().items() if x.ndim and not n.startswith(_UNUSED)}
-    weights = {name: x.half() if x.ndim > 1 else x for name, x in (state | outputs).items()}
-    write_tensors(weights, path, {"classes": json.dumps(list(read_table()))})

@@ -1,4 +1,7 @@
-"""Label recordings by their paths, with the rules of ``recipes/ear-labels.yaml``."""
+"""Label public recordings by the words in their paths, with the rules of ``recipes/ear-labels.yaml``.
+
+A label is a class of the sound classifier, such as ``Thunder``. A class's *picture* is what an edit shows for it.
+"""
 
 import re
 from functools import cache
@@ -29,8 +32,8 @@ def labels_of(origin: str, path: str, seconds: float, *, is_test: bool) -> tuple
     stem, with_folder = _words(file.stem), _words(f"{file.parent.name} {file.stem}")
     if _whole_words(rules["unsure"]).search(with_folder):
         return ()
-    named = _named("classes", stem) or _named("classes", with_folder)
-    return named if is_test else named or _named("more", stem)
+    named = _matching_classes("classes", stem) or _matching_classes("classes", with_folder)
+    return named if is_test else named or _matching_classes("more", stem)
 
 
 @cache
@@ -41,7 +44,8 @@ def same_picture() -> np.ndarray:
 
 
 @cache
-def _named(section: str, text: str) -> tuple[str, ...]:
+def _matching_classes(section: str, text: str) -> tuple[str, ...]:
+    """Return the classes whose rules in a section of the file match a text, in the order of their matches."""
     found = {name: _whole_words(rule).search(text) for name, rule in _rules()[section].items()}
     places = {name: match.start() for name, match in found.items() if match}
     return tuple(sorted(places, key=places.__getitem__))
@@ -58,4 +62,5 @@ def _whole_words(pattern: str) -> re.Pattern[str]:
 
 
 def _words(text: str) -> str:
+    """Split a path into lower-case words: ``GlassBreak2`` -> ``glass break``."""
     return " ".join(re.findall(r"[a-z]+", re.sub(r"(?<=[a-z])(?=[A-Z])", " ", text).lower()))

@@ -1,4 +1,7 @@
-"""Draw endless altered windows of recordings: with another speed, room and microphone, and under voices or other sounds."""
+"""Draw altered seconds of recordings, on which the sound classifier is trained.
+
+They have another speed, room and microphone, and some lie under a voice, a steady background (a *bed*) or a second sound.
+"""
 
 from collections import defaultdict
 from collections.abc import Hashable, Sequence
@@ -24,8 +27,9 @@ _FAULTS = {
     field.clipped: 0.1,
     field.compressed: 0.04,
 }
-"""The chance of each."""
+"""Faults of a recorder, with the chance of each."""
 _LABELLED_SHARE = 0.62
+"""Share of the windows whose main sound has a label."""
 _FAVOURED = {"Speech": 2.0, "Music": 1.5, **dict.fromkeys(KIND_CLASS.values(), 1.5)}
 """Factors on the chances of the classes that matter most."""
 
@@ -50,11 +54,12 @@ class Mixtures:
         seconds = np.array([each.seconds for each in recordings])
         groups = list(zip(labelled, pictures[[classes.index(name) for name in names]], strict=True))
         origins = list(zip(groups, (each.source for each in recordings), strict=True))
-        weights = _levelled(_levelled(seconds.clip(max=8) ** 0.8, origins, 0.75), groups, 0.55)
+        weights = _balanced(_balanced(seconds.clip(max=8) ** 0.8, origins, 0.75), groups, 0.55)
         weights *= np.where(labelled, [_FAVOURED.get(name, 1) for name in names], 1)
-        weights = _levelled(weights, labelled.tolist(), 0)
+        weights = _balanced(weights, labelled.tolist(), 0)
         weights *= np.where(labelled, _LABELLED_SHARE, 1 - _LABELLED_SHARE)
         self.chances = weights / weights.sum()
+        # Cumulative weights for drawing any recording, a voice and a bed.
         self._any = np.cumsum(weights)
         self._voices = np.cumsum(weights * labelled * np.equal(names, "Speech") + 1e-12)
         self._beds = np.cumsum(weights * (seconds > 4) + 1e-12)
@@ -67,17 +72,17 @@ class Mixtures:
 
     def mix(self, main: Recording, rng: np.random.Generator) -> tuple[np.ndarray, np.ndarray]:
         """Alter a second of one recording. Speech hides no other sound, so it changes no label."""
-        waveform, right, chance = _second(main, rng), main.right, rng.random()
+        waveform, right, chance = _cut_second(main, rng), main.right, rng.random()
         is_speech = main.labels == ("Speech",)
         if chance < self._voiced:
-            voice = _second(self._choose(self._voices, rng), rng)
+            voice = _cut_second(self._choose(self._voices, rng), rng)
             waveform = field.mixed(waveform, voice, rng.uniform(-8, 5))
         elif chance < self._voiced + 0.2:
-            bed = _second(self._choose(self._beds, rng), rng)
+            bed = _cut_second(self._choose(self._beds, rng), rng)
             waveform = field.mixed(waveform, bed, rng.uniform(-28, -18 if is_speech else -6))
         elif chance < self._voiced + 0.32 and not is_speech:
             other = self._choose(self._any, rng)
-            waveform = field.mixed(waveform, _second(other, rng), rng.uniform(-8, 0))
+            waveform = field.mixed(waveform, _cut_second(other, rng), rng.uniform(-8, 0))
             right = (right | other.right) & bool(main.labels and other.labels)
         for fault, share in _FAULTS.items():
             if rng.random() < share:
@@ -93,7 +98,7 @@ def _draw_index(cumulated: np.ndarray, rng: np.random.Generator) -> int:
     return int(np.searchsorted(cumulated, rng.random() * cumulated[-1]))
 
 
-def _levelled(weights: np.ndarray, groups: Sequence[Hashable], exponent: float) -> np.ndarray:
+def _balanced(weights: np.ndarray, groups: Sequence[Hashable], exponent: float) -> np.ndarray:
     """Scale the weights of each group, so that their sum is raised to a power."""
     sums = defaultdict[Hashable, float](float)
     for group, weight in zip(groups, weights, strict=True):
@@ -101,7 +106,7 @@ def _levelled(weights: np.ndarray, groups: Sequence[Hashable], exponent: float) 
     return weights * [sums[group] ** (exponent - 1) for group in groups]
 
 
-def _second(recording: Recording, rng: np.random.Generator) -> np.ndarray:
+def _cut_second(recording: Recording, rng: np.random.Generator) -> np.ndarray:
     """Cut a second around a loud moment, often at another speed. A short recording is repeated, or surrounded by silence."""
     speed = 2 ** rng.normal(0, 0.17) if rng.random() < 0.6 else 1.0
     length, total = round(RATE * speed), len(recording.samples)

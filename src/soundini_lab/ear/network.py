@@ -1,4 +1,7 @@
-"""The ear's network for training. ``soundini.sound.hearing.network`` runs its weights without torch."""
+"""The network of the sound classifier, for training. ``soundini.sound.hearing.network`` runs its weights without torch.
+
+It is distilled from a *teacher*, YAMNet, so it has extra layers that predict the teacher's inner maps and logits.
+"""
 
 import torch
 from torch import Tensor, nn
@@ -7,10 +10,13 @@ from soundini.sound.hearing.spectra import BANDS, MIDDLE
 from soundini_lab.ear.teacher import Lesson
 
 FEATURES = 512
-_FINE, _COARSE, _TOP, _WIDE = 112, 224, 768, 96
+_FINE_CHANNELS = 112
+_COARSE_CHANNELS = 224
+_TOP_CHANNELS = 768
+_WIDE_CHANNELS = 96
 
 
-def _unit(
+def _conv_norm_relu(
     inputs: int, outputs: int, size: int | tuple[int, int] = 3, stride: int = 1
 ) -> nn.Sequential:
     rows, columns = (size, size) if isinstance(size, int) else size
@@ -21,7 +27,10 @@ def _unit(
 class _Residual(nn.Module):
     def __init__(self, channels: int, hidden: int) -> None:
         super().__init__()
-        self.narrow, self.widen = _unit(channels, hidden), _unit(hidden, channels, 1)[:2]
+        self.narrow, self.widen = (
+            _conv_norm_relu(channels, hidden),
+            _conv_norm_relu(hidden, channels, 1)[:2],
+        )
 
     def forward(self, x: Tensor) -> Tensor:
         return x + self.widen(self.narrow(x))
@@ -37,29 +46,36 @@ class EarNetwork(nn.Module):
     def __init__(self, lesson: Lesson) -> None:
         super().__init__()
         self.fine = nn.Sequential(
-            _unit(1, 16, 5, stride=2),
-            _unit(16, 48, stride=2),
+            _conv_norm_relu(1, 16, 5, stride=2),
+            _conv_norm_relu(16, 48, stride=2),
             _Residual(48, 32),
-            _unit(48, _FINE, stride=2),
-            *(_Residual(_FINE, 64) for _ in range(2)),
+            _conv_norm_relu(48, _FINE_CHANNELS, stride=2),
+            *(_Residual(_FINE_CHANNELS, 64) for _ in range(2)),
         )
         self.coarse = nn.Sequential(
-            _unit(_FINE, _COARSE, stride=2), *(_Residual(_COARSE, 128) for _ in range(3))
+            _conv_norm_relu(_FINE_CHANNELS, _COARSE_CHANNELS, stride=2),
+            *(_Residual(_COARSE_CHANNELS, 128) for _ in range(3)),
         )
-        self.top = nn.Sequential(_unit(_COARSE, 320, stride=2), _unit(320, _TOP, 1))
+        self.top = nn.Sequential(
+            _conv_norm_relu(_COARSE_CHANNELS, 320, stride=2), _conv_norm_relu(320, _TOP_CHANNELS, 1)
+        )
         self.wide = nn.Sequential(
-            _unit(BANDS, 48, (5, 1), 2), _unit(48, 64, (3, 1), 2), _unit(64, _WIDE, (3, 1), 2)
+            _conv_norm_relu(BANDS, 48, (5, 1), 2),
+            _conv_norm_relu(48, 64, (3, 1), 2),
+            _conv_norm_relu(64, _WIDE_CHANNELS, (3, 1), 2),
         )
-        self.hidden = _unit(_FINE + _COARSE + _TOP + _WIDE, FEATURES, 1)
+        self.hidden = _conv_norm_relu(
+            _FINE_CHANNELS + _COARSE_CHANNELS + _TOP_CHANNELS + _WIDE_CHANNELS, FEATURES, 1
+        )
         self.tags = nn.Linear(FEATURES, lesson.logits.shape[1])
         self.labels = nn.Linear(FEATURES, lesson.logits.shape[1])
-        self.to_fine = nn.Linear(_FINE, lesson.fine.shape[1])
-        self.to_coarse = nn.Linear(_COARSE, lesson.coarse.shape[1])
+        self.to_fine = nn.Linear(_FINE_CHANNELS, lesson.fine.shape[1])
+        self.to_coarse = nn.Linear(_COARSE_CHANNELS, lesson.coarse.shape[1])
         self.to_features = nn.Linear(FEATURES, lesson.features.shape[1])
         self.to(memory_format=torch.channels_last)  # pyright: ignore[reportCallIssue]
 
     def forward(self, windows: Tensor) -> tuple[Tensor, Lesson]:
-        """Return the features of windows ``[N, columns, BANDS]``, and what the teacher is expected to say."""
+        """Return the features of windows ``[N, columns, BANDS]``, and the prediction of the teacher's outputs."""
         x = (windows + 1.5) / 2
         # The teacher pads after its input. Reversed, our cells lie on its cells.
         fine = self.fine(x[:, None, :, MIDDLE].flip(2, 3))

@@ -1,4 +1,7 @@
-"""Read the recordings of public repositories, and cache their samples with what the teacher says of them."""
+"""Decode the recordings on which the sound classifier is trained, and cache them with the outputs of the *teacher*, YAMNet.
+
+An *origin* is a public git repository, the user's data folder, or our synthesiser. Each origin has its own files in the cache.
+"""
 
 import csv
 import io
@@ -6,6 +9,7 @@ import re
 import subprocess
 from collections import Counter
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from dataclasses import dataclass
 from itertools import groupby, product
 from pathlib import Path, PurePosixPath
@@ -15,12 +19,11 @@ import numpy as np
 import torch
 
 from soundini.base.files import write_whole
-from soundini.base.settings_files import check_quotes
 from soundini.errors import ConfigError, MediaError
 from soundini.media.sound import resample
 from soundini.media.synthetic.synthetic import SYNTHETIC
 from soundini.sound.hearing.spectra import RATE, WINDOW_COLUMNS, band_magnitudes, network_input
-from soundini_lab.data import read_manifest
+from soundini_lab.data import csv_lines, read_manifest
 from soundini_lab.ear.teacher import Teacher
 
 SOURCES = Path(__file__).parents[1] / "recipes" / "ear-sources.csv"
@@ -36,11 +39,11 @@ _ESC_IN_PIECES = "saraalemadi/DroneAudioDataset"
 """Holds all of ESC-50 at 16 kHz. The last digit of a name counts the seconds of a clip."""
 _SYNTHETIC_SEEDS = range(100, 106)
 _SECONDS = {"train": 15, "dev": 30, "test": 30}
-"""Length that is kept of a recording."""
+"""Length that is kept of a recording, by its split."""
 _MIN_SECONDS = 0.2
 _SUFFIXES = (".wav", ".mp3", ".ogg", ".oga", ".flac", ".m4a", ".opus", ".au", ".aif", ".aiff")
 
-Named = tuple[str, np.ndarray]
+NamedWaveform = tuple[str, np.ndarray]
 """The path of a recording, and its mono waveform."""
 
 
@@ -65,10 +68,7 @@ class Repository:
 
 def read_sources(path: Path = SOURCES) -> list[Repository]:
     try:
-        with path.open(encoding="utf-8-sig", newline="") as file:
-            check_quotes(file.read())
-            file.seek(0)
-            sources = [Repository(**row) for row in csv.DictReader(file)]
+        sources = [Repository(**row) for row in csv.DictReader(csv_lines(path))]
         if all(source.split in _SECONDS for source in sources):
             return sources
     except OSError, TypeError, ValueError, csv.Error:
@@ -85,22 +85,22 @@ def cache_file(cache: Path, origin: str) -> Path:
 
 
 def fill_cache(
-    sources: Iterable[Repository], clones: Path, own: Path, teacher: Teacher, cache: Path
+    sources: Iterable[Repository], clones: Path, data: Path, teacher: Teacher, cache: Path
 ) -> Iterator[str]:
     """Cache the origins that are not cached yet, and yield a line about each.
 
     Args:
         clones: folder with a clone of each source in ``owner/name``.
-        own: labelled data folder, with ``sounds.csv``.
+        data: labelled data folder, with ``sounds.csv``.
     """
-    origins = {OWN: _own_recordings(own), SYNTHETIC_ORIGIN: _synthetic_recordings()}
+    origins = {OWN: _folder_recordings(data), SYNTHETIC_ORIGIN: _synthetic_recordings()}
     origins |= {s.repository: _recordings(s, clones / s.repository) for s in sources}
     for origin, recordings in origins.items():
         if not (path := cache_file(cache, origin)).exists():
-            yield f"{origin}: {_write(recordings, teacher, path)} recordings"
+            yield f"{origin}: {_write_cache(recordings, teacher, path)} recordings"
 
 
-def _recordings(source: Repository, clone: Path) -> Iterator[Named]:
+def _recordings(source: Repository, clone: Path) -> Iterator[NamedWaveform]:
     files, seconds = _list_files(source, clone), _SECONDS[source.split]
     decoded = zip(
         files, (_decode(each, seconds) for each in _read_blobs(clone, files.values())), strict=True
@@ -151,12 +151,12 @@ def _read_blobs(clone: Path, blobs: Iterable[str]) -> Iterator[bytes]:
             yield git.stdout.read(int(size) + 1)[:-1] if size.isdigit() else b""
 
 
-def _own_recordings(folder: Path) -> Iterator[Named]:
+def _folder_recordings(folder: Path) -> Iterator[NamedWaveform]:
     for row in read_manifest(folder / "sounds.csv"):
         yield row["path"], _decode((folder / row["path"]).read_bytes(), _SECONDS["train"])
 
 
-def _synthetic_recordings() -> Iterator[Named]:
+def _synthetic_recordings() -> Iterator[NamedWaveform]:
     for (effect, make), seed in product(SYNTHETIC.items(), _SYNTHETIC_SEEDS):
         yield f"{effect}/{seed}", resample(make(6.0, seed=seed).mono(), RATE).samples[0]
 
@@ -165,22 +165,18 @@ def _decode(content: bytes, seconds: int) -> np.ndarray:
     """Decode the beginning of a file, up to any damage."""
     parts = [np.zeros(0, np.float32)]
     wav = "wav" if content.startswith(b"RIFF") else None  # probing takes longer than decoding
-    try:
-        with av.open(
-            io.BytesIO(content),
-            "r",
-            wav,
-            {"probesize": "4096"} if wav else {},
-        ) as container:
-            resampler = av.AudioResampler("flt", "mono", RATE, frame_size=RATE)
-            for frame in container.decode(audio=0):
-                frame.pts = None
-                parts += [part.to_ndarray()[0] for part in resampler.resample(frame)]
-                if len(parts) > seconds:
-                    break
-            parts += [part.to_ndarray()[0] for part in resampler.resample(None)]
-    except av.FFmpegError, IndexError, ValueError:
-        pass
+    options = {"probesize": "4096"} if wav else {}
+    with (
+        suppress(av.FFmpegError, IndexError, ValueError),
+        av.open(io.BytesIO(content), "r", wav, options) as container,
+    ):
+        resampler = av.AudioResampler("flt", "mono", RATE, frame_size=RATE)
+        for frame in container.decode(audio=0):
+            frame.pts = None
+            parts += [part.to_ndarray()[0] for part in resampler.resample(frame)]
+            if len(parts) > seconds:
+                break
+        parts += [part.to_ndarray()[0] for part in resampler.resample(None)]
     return np.concatenate(parts)[: seconds * RATE]
 
 
@@ -191,7 +187,7 @@ def loud_windows(waveform: np.ndarray) -> np.ndarray:
     return network_input(np.stack([band_magnitudes(each)[:WINDOW_COLUMNS] for each in loudest]))
 
 
-def _write(recordings: Iterable[Named], teacher: Teacher, path: Path) -> int:
+def _write_cache(recordings: Iterable[NamedWaveform], teacher: Teacher, path: Path) -> int:
     """Cache the recordings that are neither silent nor very short, at a peak of 1, and return their number."""
     names, samples, windows = [], [], []
     for name, waveform in recordings:
@@ -203,10 +199,10 @@ def _write(recordings: Iterable[Named], teacher: Teacher, path: Path) -> int:
     features = logits = []
     if names:
         batches = torch.from_numpy(np.concatenate(windows)).split(64)
-        said = zip(*(teacher(batch)[-2:] for batch in batches), strict=True)
+        outputs = zip(*(teacher(batch)[-2:] for batch in batches), strict=True)
         features, logits = (
             [part.mean(0).half().numpy() for part in rows.split([len(each) for each in windows])]
-            for rows in map(torch.cat, said)
+            for rows in map(torch.cat, outputs)
         )
     path.parent.mkdir(parents=True, exist_ok=True)
     np.save(path.with_suffix(".npy"), np.concatenate([np.zeros(0, np.int16), *samples]))

@@ -1,4 +1,7 @@
-"""Join labelled recordings into sounds whose passages are known."""
+"""Join labelled recordings into sounds whose changes are known, to train and test how a soundtrack is divided into passages.
+
+A recording's *picture* is what an edit shows for it. Neighbouring parts of a splice never have the same one.
+"""
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
@@ -11,13 +14,15 @@ from soundini_lab.ear.corpus import Recording
 from soundini_lab.field import normalised, rms
 from soundini_lab.sound_views import loudest
 
-FILLED, STEADY = 0.05, 0.3
-"""Least :func:`evenness` of a recording without long pauses, and of a steady one."""
+FILLED = 0.05
+"""Least :func:`evenness` of a recording without long pauses."""
+STEADY = 0.3
+"""Least :func:`evenness` of a steady recording."""
 
 
 @dataclass(frozen=True, eq=False)
 class Splice:
-    """A sound, the seconds between its parts, and the recording of each part."""
+    """The name of a test, its sound, the seconds at which the parts change, and the recording of each part."""
 
     test: str
     waveform: np.ndarray
@@ -37,12 +42,13 @@ def evenness(recording: Recording) -> float:
 def splices(
     recordings: Sequence[Recording], rounds: int, rng: np.random.Generator
 ) -> Iterator[Splice]:
-    """Yield five sounds a round, in which every picture is equally likely. No border lies on a listener's grid."""
+    """Yield five sounds a round, in which every picture is equally likely. No border is aligned with the classifier's windows."""
     evennesses = {each: evenness(each) for each in recordings}
 
-    def draw(*leasts: float) -> list[Recording]:
+    def draw(*min_evennesses: float) -> list[Recording]:
+        """Draw recordings of different pictures, each with its least evenness."""
         chosen: list[Recording] = []
-        for least in leasts:
+        for least in min_evennesses:
             free = [
                 x
                 for x in recordings

@@ -1,4 +1,7 @@
-"""YAMNet as plain convolutions, so that its inner layers can be read and no logit is rounded."""
+"""The *teacher* of the sound classifier: YAMNet, rebuilt from its quantised file as plain convolutions.
+
+That way its inner layers can be read, and no logit is rounded.
+"""
 
 import importlib
 import zipfile
@@ -17,17 +20,20 @@ from soundini.sound.hearing.spectra import MIDDLE
 from soundini.sound.hearing.table import read_table
 
 _LAYERS = 27
-_STRIDED = (0, 3, 7, 11, 23)
-_POOLED = (10, 16, 22, 26)
-_FINE, _COARSE = 10, 22
-_FIRST_TENSOR, _CLASSIFIER_TENSOR = 33, 116
-"""Indices in the file. Each layer has a kernel, a bias and an output."""
+_STRIDED_LAYERS = (0, 3, 7, 11, 23)
+_POOLED_LAYERS = (10, 16, 22, 26)
+"""Layers whose mean outputs are the features."""
+_FINE_LAYER = 10
+_COARSE_LAYER = 22
+_FIRST_TENSOR = 33
+_CLASSIFIER_TENSOR = 116
+"""Indices of tensors in the file. Each layer has three: a kernel, a bias and an output."""
 _BATCH = 8
 """Windows whose activations fit the processor's cache."""
 
 
 class Lesson(NamedTuple):
-    """What the teacher says of ``N`` windows, or what the student takes it to say."""
+    """The teacher's outputs for ``N`` windows of sound, or the student's prediction of them."""
 
     fine: Tensor
     """An early feature map, ``[N, C, 12, 8]``."""
@@ -64,9 +70,9 @@ class Teacher:
         details = {each["index"]: each for each in model.get_tensor_details()}
 
         def tensor(index: int) -> Tensor:
-            x, steps = model.get_tensor(index), details[index]["quantization_parameters"]
-            axis = steps["quantized_dimension"] if x.ndim > 1 else 0
-            x = (np.moveaxis(x, axis, -1) - steps["zero_points"]) * steps["scales"]
+            x, quantisation = model.get_tensor(index), details[index]["quantization_parameters"]
+            axis = quantisation["quantized_dimension"] if x.ndim > 1 else 0
+            x = (np.moveaxis(x, axis, -1) - quantisation["zero_points"]) * quantisation["scales"]
             return torch.from_numpy(np.moveaxis(x, -1, axis)).float()
 
         layers = []
@@ -79,21 +85,21 @@ class Teacher:
 
     @torch.no_grad()
     def __call__(self, windows: Tensor) -> Lesson:
-        """Listen to inputs of the ear's network, ``[N, columns, bands]``."""
-        parts = map(self._listen, windows[:, None, :, MIDDLE].split(_BATCH))
+        """Run on inputs of the student's network, ``[N, columns, bands]``."""
+        parts = map(self._run_batch, windows[:, None, :, MIDDLE].split(_BATCH))
         return Lesson(*map(torch.cat, zip(*parts, strict=True)))
 
-    def _listen(self, x: Tensor) -> Lesson:
+    def _run_batch(self, x: Tensor) -> Lesson:
         maps = {}
         for number, (kernel, bias) in enumerate(self.layers):
             groups = len(kernel) if number % 2 else 1
-            if number in _STRIDED:
+            if number in _STRIDED_LAYERS:
                 x = F.conv2d(F.pad(x, (0, 1, 0, 1)), kernel, bias, stride=2, groups=groups)
             else:
                 x = F.conv2d(x, kernel, bias, padding=kernel.shape[2] // 2, groups=groups)
             x.clamp_(0, 6)
-            if number in _POOLED:
+            if number in _POOLED_LAYERS:
                 maps[number] = x
         means = [each.mean((2, 3)) for each in maps.values()]
         logits = F.linear(means[-1], *self.classifier)
-        return Lesson(maps[_FINE], maps[_COARSE], torch.cat(means, 1).sqrt(), logits)
+        return Lesson(maps[_FINE_LAYER], maps[_COARSE_LAYER], torch.cat(means, 1).sqrt(), logits)

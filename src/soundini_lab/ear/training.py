@@ -1,4 +1,4 @@
-"""Distil the teacher into the ear's network. Both hear exactly the same mixture."""
+"""Distil the *teacher*, YAMNet, into the network of our sound classifier. Both get exactly the same altered windows of sound."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -18,9 +18,10 @@ from soundini_lab.muon import Muon
 from soundini_lab.recipes import EarRecipe
 
 _COMPONENTS = (64, 128, 320)
-"""Principal components that are taught of the fine map, the coarse map and the features."""
+"""Principal components that are teacher of the fine map, the coarse map and the features."""
 _CALIBRATION_STEPS = 24
-_LEAST_LOGIT = -12.0
+"""Steps whose batches give the principal components."""
+_MIN_LOGIT = -12.0
 _TEMPERATURE = 1.5
 _WEIGHT_DECAY = 0.1
 
@@ -41,7 +42,7 @@ class Components:
 
 
 class Lessons(Dataset[tuple[Tensor, Tensor, Lesson]]):
-    """The batch of each step: windows, their right classes, and what the teacher says of them."""
+    """The batch of each step: windows, their right classes, and the teacher's outputs in principal components."""
 
     def __init__(self, mixtures: Mixtures, teacher: Teacher, recipe: EarRecipe) -> None:
         self._mixtures, self._teacher, self._recipe = mixtures, teacher, recipe
@@ -53,9 +54,9 @@ class Lessons(Dataset[tuple[Tensor, Tensor, Lesson]]):
         windows, right = self._draw(index)
         with fast_arithmetic():
             lesson = self._teacher(windows)
-        *said, logits = (each.float() for each in lesson)
-        fine, coarse, features = (f(x) for f, x in zip(self._components, said, strict=True))
-        return windows, right, Lesson(fine, coarse, features, logits.clamp(min=_LEAST_LOGIT))
+        *maps, logits = (each.float() for each in lesson)
+        fine, coarse, features = (f(x) for f, x in zip(self._components, maps, strict=True))
+        return windows, right, Lesson(fine, coarse, features, logits.clamp(min=_MIN_LOGIT))
 
     def _draw(self, step: int) -> tuple[Tensor, Tensor]:
         rng = np.random.default_rng([self._recipe.seed, step])
@@ -64,38 +65,33 @@ class Lessons(Dataset[tuple[Tensor, Tensor, Lesson]]):
 
 
 def fast_arithmetic() -> torch.autocast:
+    """Compute in bfloat16 if the processor has instructions for it."""
     return torch.autocast("cpu", torch.bfloat16, enabled=multiplies_bfloat16(torch.device("cpu")))
 
 
-def new_network(lessons: Lessons, seed: int) -> EarNetwork:
-    with torch.random.fork_rng(devices=[]):
-        torch.manual_seed(seed)
-        return EarNetwork(lessons[0][2])
-
-
 def distil(
-    network: EarNetwork, lessons: Lessons, recipe: EarRecipe, folder: Path
+    network: EarNetwork, lessons: Lessons, recipe: EarRecipe, run: Path
 ) -> Iterator[TrainEvent]:
-    """Train the network, and yield after every step. A run resumes from ``folder``."""
-    optimizer = Muon([(network, recipe.lr)], beta2=0.99)
-    trainer = Trainer(network, optimizer, recipe, folder, recipe.steps, max_norm=None)
-    steps = range(trainer.done, recipe.steps)
-    batches = DataLoader(lessons, batch_size=None, sampler=steps, num_workers=recipe.loaders)
+    trainer = Trainer(network, Muon(network, recipe.lr), recipe, run, recipe.steps, max_norm=None)
+    batches = DataLoader(
+        lessons, batch_size=None, sampler=trainer.steps, num_workers=recipe.loaders
+    )
     kernels = [each.data for each in network.parameters() if each.ndim == 4]
-    for step, (windows, right, taught) in zip(steps, batches, strict=True):
+    for step, (windows, right, teacher) in zip(trainer.steps, batches, strict=True):
         factor = lr_factor(step, recipe.steps, warmup=40, decay=0.85)
         for kernel in kernels:
             kernel.mul_(1 - _WEIGHT_DECAY * recipe.lr * factor)
         with fast_arithmetic():
-            features, said = network(windows)
-        features, said = features.float(), Lesson(*(each.float() for each in said))
-        odds, wanted = ((each.logits / _TEMPERATURE).log_softmax(1) for each in (said, taught))
+            features, student = network(windows)
+        features, student = features.float(), Lesson(*(each.float() for each in student))
+        odds, wanted = ((each.logits / _TEMPERATURE).log_softmax(1) for each in (student, teacher))
         losses = {
-            "features": F.mse_loss(said.features, taught.features),
+            "features": F.mse_loss(student.features, teacher.features),
             "classes": F.kl_div(odds, wanted, reduction="batchmean", log_target=True),
-            "logits": F.mse_loss(said.logits, taught.logits),
-            "maps": F.mse_loss(said.fine, taught.fine) / 2 + F.mse_loss(said.coarse, taught.coarse),
-            "labels": label_loss(network.labels(features) + said.logits.detach() / 2, right),
+            "logits": F.mse_loss(student.logits, teacher.logits),
+            "maps": F.mse_loss(student.fine, teacher.fine) / 2
+            + F.mse_loss(student.coarse, teacher.coarse),
+            "labels": label_loss(network.labels(features) + student.logits.detach() / 2, right),
         }
         weights = {
             "features": 2.0,
@@ -105,7 +101,7 @@ def distil(
             "labels": recipe.label_weight,
         }
         loss = torch.stack([weights[name] * each for name, each in losses.items()]).sum()
-        yield from trainer.learn(step, loss, factor, losses)
+        yield trainer.learn(step, loss, factor, losses)
     trainer.finish()
 
 

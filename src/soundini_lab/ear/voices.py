@@ -1,4 +1,8 @@
-"""Train the network that takes a voice out of a spectrogram. ``soundini.sound.hearing.voices`` runs its weights without torch."""
+"""Train the network that takes a voice out of a spectrogram, so that the sound beneath it (the *bed*) can be classified.
+
+``soundini.sound.hearing.voices`` runs its weights without torch, and ``bench/train_voices_and_course.py`` writes them. The
+*teacher*, YAMNet, decides which recordings hold speech.
+"""
 
 from collections.abc import Sequence
 from functools import cache
@@ -10,6 +14,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 from tqdm import trange
 
+from soundini.models.state_files import seeded
 from soundini.sound.hearing.spectra import BANDS, RATE, band_magnitudes, band_power
 from soundini.sound.hearing.table import read_table
 from soundini.sound.hearing.voices import DEEPEST, DILATIONS, voice_input
@@ -19,16 +24,21 @@ from soundini_lab.ear.training import fast_arithmetic
 from soundini_lab.loop import lr_factor
 from soundini_lab.muon import Muon
 
-_WIDTH, _COLUMNS = 128, 300
-_BATCH, _RATE = 16, 0.003
-_SPOKEN, _UNSPOKEN = 0.0, -4.0
-"""The teacher's logits of speech above which a recording is a voice, and below which it holds none."""
-_CLEAN = 0.08
+_WIDTH = 128
+_COLUMNS = 300
+"""Length of an example, in columns of the spectrogram."""
+_BATCH = 16
+_LEARNING_RATE = 0.003
+_VOICE_LOGIT = 0.0
+"""The teacher's logit of speech above which a recording is a voice."""
+_NO_VOICE_LOGIT = -4.0
+"""The logit below which a recording holds no voice."""
+_MAX_PAUSE_LEVEL = 0.08
 """Amplitude of the pauses of a clean voice, as a fraction of its mean."""
 _SPEEDS = (0.85, 1.0, 1.0, 1.15, 1.35, 1.6)
-"""At which voices are played. The fastest stand in for children and for people who are excited."""
+"""Speeds at which voices are played. The fastest stand in for children and for people who are excited."""
 _VOCAL = ("Singing", "Screaming", "Laughter", "Crying, sobbing", "Baby cry, infant cry", "Groan")
-"""Sounds that need not be told from speech here, because the ear does that."""
+"""Sounds that need not be told from speech here, because the classifier does that."""
 
 
 class VoiceNetwork(nn.Module):
@@ -42,13 +52,13 @@ class VoiceNetwork(nn.Module):
             for gap in DILATIONS
         )
 
-    def forward(self, given: Tensor) -> Tensor:
+    def forward(self, inputs: Tensor) -> Tensor:
         """Map inputs ``[N, columns, 3 * BANDS]`` to the nepers by which a voice raises each cell."""
-        x = self.first(given[:, None].movedim(3, 1))
+        x = self.first(inputs[:, None].movedim(3, 1))
         for layer in self.layers:
             x = x + layer(x.relu())
         gate, rise = self.last(x.relu())[:, :, 0].mT.float().chunk(2, 2)
-        return gate.sigmoid() * (given[..., :BANDS] + rise).relu()
+        return gate.sigmoid() * (inputs[..., :BANDS] + rise).relu()
 
 
 def clean_voices(recordings: Sequence[Recording]) -> list[Recording]:
@@ -56,14 +66,14 @@ def clean_voices(recordings: Sequence[Recording]) -> list[Recording]:
 
     def has_pauses(recording: Recording) -> bool:
         levels = np.linalg.norm(_columns(recording, 1.0).astype(np.float32), axis=1)
-        return np.quantile(levels, 0.08) < _CLEAN * levels.mean()
+        return np.quantile(levels, 0.08) < _MAX_PAUSE_LEVEL * levels.mean()
 
     speech = [*read_table()].index("Speech")
-    spoken = (x for x in recordings if x.logits[speech] > _SPOKEN and x.seconds >= 1.5)
+    spoken = (x for x in recordings if x.logits[speech] > _VOICE_LOGIT and x.seconds >= 1.5)
     return [each for each in spoken if each.labels in ((), ("Speech",)) and has_pauses(each)]
 
 
-class Talks:
+class TalkExamples:
     """Draws spectrograms of any sound, over most of which somebody talks."""
 
     def __init__(self, recordings: Sequence[Recording]) -> None:
@@ -74,7 +84,7 @@ class Talks:
             for x in recordings
             if x.seconds >= 1
             and not x.right[is_vocal].any()
-            and x.logits[is_vocal].max() < _UNSPOKEN
+            and x.logits[is_vocal].max() < _NO_VOICE_LOGIT
         ]
         self._beds = [x for x in self._others if {*x.labels} & {*KIND_CLASS.values()}]
 
@@ -84,12 +94,12 @@ class Talks:
         bed = _cut(among[rng.integers(len(among))], 1.0, rng)
         if rng.random() < 0.25:
             event = _cut(self._others[rng.integers(len(self._others))], 1.0, rng)
-            bed = np.hypot(bed, _in_part(event, rng) * 10 ** rng.uniform(-0.5, 0.7))
+            bed = np.hypot(bed, _silence_part(event, rng) * 10 ** rng.uniform(-0.5, 0.7))
         bed, voice = recorded(bed, rng), np.zeros_like(bed)
         if rng.random() < 0.8:
             voice = _cut(self._voices[rng.integers(len(self._voices))], rng.choice(_SPEEDS), rng)
             voice = recorded((voice - 2 * np.quantile(voice[::4], 0.08, 0)).clip(0), rng)
-            voice = _in_part(voice, rng) if rng.random() < 0.3 else voice
+            voice = _silence_part(voice, rng) if rng.random() < 0.3 else voice
             voice *= 10 ** (rng.uniform(-8, 22 if rng.random() < 0.95 else 50) / 20)
         both = np.hypot(bed, voice)
         return voice_input(both), np.log((both + 1e-9) / (bed + 1e-9)).astype(np.float32)
@@ -110,26 +120,27 @@ def _cut(recording: Recording, speed: float, rng: np.random.Generator) -> np.nda
     return part / np.sqrt(band_power(columns).mean())
 
 
-def _in_part(columns: np.ndarray, rng: np.random.Generator) -> np.ndarray:
+def _silence_part(columns: np.ndarray, rng: np.random.Generator) -> np.ndarray:
     """Silence a sound before or after some moment."""
     is_later = np.arange(_COLUMNS) > rng.uniform(0.2, 0.8) * _COLUMNS
     return columns * (is_later == rng.integers(2))[:, None]
 
 
 def train_voices(recordings: Sequence[Recording], steps: int = 6000, seed: int = 0) -> VoiceNetwork:
-    talks, rng = Talks(recordings), np.random.default_rng(seed)
-    with torch.random.fork_rng(devices=[]):
-        torch.manual_seed(seed)
+    talks, rng = TalkExamples(recordings), np.random.default_rng(seed)
+    with seeded(seed):
         network = VoiceNetwork()
-    optimizer = Muon([(network, _RATE)], beta2=0.99)
+    optimizer = Muon(network, _LEARNING_RATE)
     for step in trange(steps, desc="voices", disable=None):
         drawn = zip(*(talks.draw(rng) for _ in range(_BATCH)), strict=True)
-        given, wanted = (torch.from_numpy(np.stack(each)) for each in drawn)
-        optimizer.param_groups[0]["lr"] = _RATE * lr_factor(step, steps, warmup=40, decay=0.85)
+        inputs, wanted = (torch.from_numpy(np.stack(each)) for each in drawn)
+        optimizer.param_groups[0]["lr"] = _LEARNING_RATE * lr_factor(
+            step, steps, warmup=40, decay=0.85
+        )
         optimizer.zero_grad()
         with fast_arithmetic():
-            found = network(given)
-        # Beyond the deepest, only too little is wrong.
+            found = network(inputs)
+        # Where a voice exceeds the largest correction that is applied, only too small an answer is wrong.
         wanted = torch.where(wanted > DEEPEST, found.detach().clamp(min=DEEPEST), wanted)
         loss = F.smooth_l1_loss(found, wanted, beta=0.3)
         loss.backward()

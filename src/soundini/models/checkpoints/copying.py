@@ -1,4 +1,7 @@
-"""Install the checkpoints that OpenCV runs as they are published. That needs no torch."""
+"""Install the checkpoints that need no conversion, and record where installed weights came from.
+
+OpenCV runs such a checkpoint (DINOv2) as it is published, so installing it only copies the tensors that are used, without torch.
+"""
 
 import json
 from dataclasses import asdict, dataclass
@@ -24,7 +27,7 @@ class Imported:
     note: str = ""
 
     def write(self) -> None:
-        """Write beside the weights where they came from."""
+        """Write this record, with the hash of the weights, to a JSON file beside them."""
         origin = asdict(self) | {"weights": self.weights.name, "source": self.source.name}
         origin["sha256"] = file_hash(self.weights)
         write_json(self.weights.with_suffix(SOURCE_SUFFIX), origin)
@@ -36,7 +39,7 @@ def write_json(path: Path, content: object) -> None:
 
 
 def copy_published(path: Path) -> Imported | None:
-    """Copy the weights that are used from a file that has the hash of such a checkpoint. Return None for any other."""
+    """Copy the weights that are used if a file has the hash of a checkpoint that needs no conversion, or else return None."""
     for entry in entries():
         if entry.copied and path.is_file() and not mismatch(path, entry.sources[0]):
             with safe_open(path, "np") as file:

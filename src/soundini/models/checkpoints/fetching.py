@@ -1,4 +1,7 @@
-"""Download, check and import the checkpoints that a pack needs."""
+"""Plan and run ``soundini weights fetch``: download, check and import the checkpoints of the registry.
+
+A *pack* is a named set of networks for an edit, such as ``paper-256``. To *import* is to convert a published file to ours.
+"""
 
 import os
 import re
@@ -42,7 +45,7 @@ if TYPE_CHECKING:
 
 OFFLINE_VARIABLE = "HF_HUB_OFFLINE"
 """Environment variable that switches the network off if it is 1, as for Hugging Face's tools."""
-_LOOK_AGAIN = 0.5  # seconds
+_LOCK_POLL_SECONDS = 0.5
 
 
 @dataclass(frozen=True)
@@ -60,7 +63,7 @@ class Need:
 
     @property
     def has_fallback(self) -> bool:
-        """Whether the sound encoder in the package can take its place."""
+        """Whether the sound encoder in the package can replace this checkpoint."""
         return self.entry.name in SOUND_ENCODERS and len(self.candidates) > 1
 
 
@@ -105,10 +108,8 @@ def fetching(plan: FetchPlan, *, offline: bool = False) -> Generator[FetchEvent]
     """Download, check and import the missing checkpoints of a plan.
 
     All addresses of a checkpoint are tried, and then its alternatives. If one checkpoint fails, the others are still fetched.
-    Without any other sound encoder, packs use the one in the package.
-    A download is deleted once it is imported; a file that was put into the folder stays.
-    Another process's download is waited for. With ``offline`` or
-    ``$HF_HUB_OFFLINE``, only files in the downloads folder are imported.
+    A download is deleted once it is imported, but a file that the user put into the folder stays. Another process's download is
+    waited for. With ``offline`` or ``$HF_HUB_OFFLINE``, only files in the downloads folder are imported.
     """
     offline = offline or os.environ.get(OFFLINE_VARIABLE, "").lower() in ("1", "true", "yes", "on")
     failed: list[Need] = []
@@ -134,7 +135,7 @@ def _locking(folder: Path, plan: FetchPlan) -> Generator[FetchEvent, None, FileL
     is_first = True
     while True:
         try:
-            return take_lock(folder / ".lock", busy, patience=_LOOK_AGAIN)
+            return take_lock(folder / ".lock", busy, patience=_LOCK_POLL_SECONDS)
         except ConfigError as error:
             if error.message != busy:
                 raise

@@ -1,10 +1,12 @@
-"""Published checkpoint formats: how to recognise them, and how to rename their weights."""
+"""Recognise published checkpoints by the names and shapes of their weights, and convert them for our networks.
+
+There is a :class:`Format` for each entry of ``registry.yaml``. A *layout* is the shape of every tensor, by its name.
+"""
 
 import re
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field
-from pathlib import Path
 from typing import Any
 
 import torch
@@ -16,19 +18,17 @@ from soundini.models.checkpoints.files import (
     Layout,
     Shape,
     layout_of,
-    read_checkpoint,
     strip_prefix,
 )
 from soundini.models.dinov2 import WIDTH, published_name
 from soundini.models.flow.raft import empty_raft
+from soundini.models.joint.clip import ClipConfig, ClipNetwork
 from soundini.models.joint.paper import (
     N_FFT,
-    ClipConfig,
     ResNetSoundEncoder,
     SwinSoundEncoder,
     VipAntSoundEncoder,
     Wav2ClipSoundEncoder,
-    clip_network,
 )
 from soundini.models.perceptual import lpips_lins, lpips_trunk
 from soundini.models.priors.adm import (
@@ -38,7 +38,7 @@ from soundini.models.priors.adm import (
     AdmConfig,
     build_unet,
 )
-from soundini.models.state_files import load_weights, naming, without_weights
+from soundini.models.state_files import load_weights, without_weights
 from soundini.models.store import LARGE_PARSER, OBJECTS
 from soundini.models.vqgan import CONFIG_FILE, OFFICIAL, VQGAN, VQGANConfig
 
@@ -82,12 +82,14 @@ SCHEDULER: dict[str, Any] = {
 
 @dataclass(frozen=True)
 class Format:
+    """One published checkpoint, and how to convert it."""
+
     name: str
-    signs: Layout
+    signature: Layout
     """Published names and shapes that distinguish it from all other formats."""
     network: Callable[[], nn.Module]
     """Builds the network for the weights."""
-    texts: Mapping[str, object] = field(default_factory=dict)
+    json_files: Mapping[str, object] = field(default_factory=dict)
     """Content of the JSON files next to the weights, by file name."""
     published: Callable[[str], str] = str
     """Converts a name in the network to the published name."""
@@ -100,14 +102,14 @@ class Format:
 
     def matches(self, state: State) -> bool:
         """Return whether a checkpoint, without the prefix ``module.``, has this format."""
-        return all(k in state and tuple(state[k].shape) == v for k, v in self.signs.items())
+        return all(k in state and tuple(state[k].shape) == v for k, v in self.signature.items())
 
     def layout(self) -> Layout:
         """Return the published name and shape of every tensor."""
         if self.published_layout is not None:
             return self.published_layout()
         layout = layout_of(self._empty().state_dict())
-        return {self.published(key): shape for key, shape in layout.items()} | dict(self.signs)
+        return {self.published(key): shape for key, shape in layout.items()} | dict(self.signature)
 
     def convert(self, state: State) -> dict[str, Tensor]:
         """Convert the weights for the network.
@@ -121,8 +123,7 @@ class Format:
             weights = self.prepare(weights)
         network = self._empty()
         names = {self.published(key): key for key in network.state_dict()}
-        is_renamed = set(names.values()) <= weights.keys()  # by another program
-        if not is_renamed:
+        if not set(names.values()) <= weights.keys():  # or another program has renamed them already
             weights = {names.get(key, key): value for key, value in weights.items()}
         load_weights(network, weights, self.name)
         return weights
@@ -133,15 +134,15 @@ class Format:
 
 
 def guided_format(name: str, config: AdmConfig) -> Format:
-    signs = {
+    signature = {
         "input_blocks.0.0.weight": (config.widths[0], config.in_channels, 3, 3),
         "time_embed.0.weight": (4 * config.model_channels, config.model_channels),
     }
     if config.num_classes is not None:
-        signs["label_emb.weight"] = (config.num_classes, 4 * config.model_channels)
+        signature["label_emb.weight"] = (config.num_classes, 4 * config.model_channels)
     return Format(
         name,
-        signs,
+        signature,
         lambda: build_unet(config.settings()),
         {
             "config.json": {"_class_name": "UNet2DModel", **config.settings()},
@@ -153,6 +154,7 @@ def guided_format(name: str, config: AdmConfig) -> Format:
 
 
 def guided_to_diffusers(state: Mapping[str, Tensor], config: AdmConfig) -> dict[str, Tensor]:
+    """Rename the weights of guided-diffusion for ``UNet2DModel``, and split their joint projections into q, k and v."""
     modules = {key.rpartition(".")[0] for key in _guided_shapes(config)}
     names = {_guided_name(module, config): module for module in modules}
     out: dict[str, Tensor] = {}
@@ -223,7 +225,7 @@ def clip_format(name: str, config: ClipConfig) -> Format:
     return _joint_format(
         name,
         {"visual.conv1.weight": (config.width, 3, config.patch, config.patch)},
-        lambda: clip_network(config),
+        lambda: ClipNetwork(config),
         # attributes of the archived module that are not weights
         left_out=r"(^|\.)(input_resolution|context_length|vocab_size|attn_mask)$",
     )
@@ -252,21 +254,21 @@ def vipant_format(width: int = 768, layers: int = 12) -> Format:
     )
 
 
-def _joint_format(name: str, signs: Layout, network: Callable[[], nn.Module], **more) -> Format:
-    texts = {"config.json": {"format": name}}
-    return Format(name, signs, network, texts, **more)
+def _joint_format(name: str, signature: Layout, network: Callable[[], nn.Module], **more) -> Format:
+    """Describe a network of the joint space, whose ``config.json`` names its format."""
+    return Format(name, signature, network, {"config.json": {"format": name}}, **more)
 
 
 def _vipant_name(key: str) -> str:
-    for own, published in (
+    for ours, published in (
         ("conv1.", "pre_encoder.conv1."),
         ("ln_pre.", "pre_encoder.ln."),
         ("transformer.resblocks.", "encoder.resblocks."),
         ("ln_post.", "post_encoder.ln."),
         ("proj", "post_encoder.proj"),
     ):
-        if key.startswith(own):
-            return key.replace(own, published, 1)
+        if key.startswith(ours):
+            return key.replace(ours, published, 1)
     return f"misc.{key}"
 
 
@@ -285,7 +287,7 @@ def _swin_name(key: str) -> str:
     )
 
 
-def _renamed(state: State, rules: Mapping[str, str]) -> dict[str, Tensor]:
+def rename_weights(state: State, rules: Mapping[str, str]) -> dict[str, Tensor]:
     """Apply regular expression replacements to all names, in order."""
     renamed = {}
     for key, value in state.items():
@@ -314,8 +316,8 @@ _RAFT_NAMES = {
 """Replacements that convert the authors' names to torchvision's. They do not change torchvision's names."""
 
 
-def _from_princeton(state: dict[str, Tensor]) -> dict[str, Tensor]:
-    """Convert the authors' RAFT for torchvision. It has the norm of every strided block twice."""
+def _raft_for_torchvision(state: dict[str, Tensor]) -> dict[str, Tensor]:
+    """Convert the authors' RAFT for torchvision. Their file has the norm of every strided block twice."""
     for key in [key for key in state if ".norm3." in key]:
         twin = key.replace("norm3", "downsample.1")
         value = state.pop(key)
@@ -325,7 +327,7 @@ def _from_princeton(state: dict[str, Tensor]) -> dict[str, Tensor]:
                 key=key,
                 twin=twin,
             )
-    return _renamed(state, _RAFT_NAMES)
+    return rename_weights(state, _RAFT_NAMES)
 
 
 def _object_network() -> nn.Module:
@@ -378,7 +380,7 @@ FORMATS = (
         "raft_large",
         {"update_block.flow_head.conv2.weight": (2, 256, 3, 3)},
         empty_raft,
-        prepare=_from_princeton,
+        prepare=_raft_for_torchvision,
     ),
     Format(
         "vgg16",
@@ -407,20 +409,20 @@ FORMATS = (
 
 
 def find_format(name: str) -> Format:
-    for known in FORMATS:
-        if known.name == name:
-            return known
-    names = ", ".join(known.name for known in FORMATS)
+    for candidate in FORMATS:
+        if candidate.name == name:
+            return candidate
+    names = ", ".join(candidate.name for candidate in FORMATS)
     raise ModelError("there is no layout {name!r}; use one of {names}", name=name, names=names)
 
 
 def recognise(state: State, formats: tuple[Format, ...] = FORMATS) -> Format:
     """Recognise the format of a checkpoint by its names and shapes."""
     state = strip_prefix(state)
-    for known in formats:
-        if known.matches(state):
-            return known
-    names = ", ".join(known.name for known in formats)
+    for candidate in formats:
+        if candidate.matches(state):
+            return candidate
+    names = ", ".join(candidate.name for candidate in formats)
     first = next(iter(state), "nothing")
     raise ModelError(
         "this checkpoint ({count} tensors, the first {first}) is none of {names}; check which "
@@ -429,29 +431,3 @@ def recognise(state: State, formats: tuple[Format, ...] = FORMATS) -> Format:
         first=first,
         names=names,
     )
-
-
-_I3D_NAMES = {
-    r"^conv3d_0c_1x1\.": "logits.",
-    r"^conv3d_": "Conv3d_",
-    r"^mixed_": "Mixed_",
-    r"\.branch_0\.": ".b0.",
-    r"\.branch_([12])\.0\.": r".b\1a.",
-    r"\.branch_([12])\.1\.": r".b\1b.",
-    r"\.branch_3\.1\.": ".b3b.",
-    r"\.batch3d\.": ".bn.",
-}
-"""Replacements that convert the names of kinetics_i3d_pytorch to those of pytorch-i3d."""
-
-
-def read_i3d(path: Path, network: nn.Module) -> None:
-    """Load an I3D that was trained on Kinetics-400, and freeze it.
-
-    The file is a state dict or a TorchScript archive, with the names of pytorch-i3d (``rgb_imagenet.pt``,
-    ``i3d_pretrained_400.pt``) or of kinetics_i3d_pytorch (``model_rgb.pth``). Its code is not run.
-    """
-    state = _renamed(strip_prefix(read_checkpoint(path)), _I3D_NAMES)
-    kept = {key: value for key, value in state.items() if not key.endswith(".num_batches_tracked")}
-    with naming(path):
-        load_weights(network, kept, "I3D, of Kinetics-400")
-    network.float().eval().requires_grad_(False)

@@ -1,4 +1,4 @@
-"""Convert published checkpoints to soundini's files."""
+"""Convert a published checkpoint to the safetensors file that soundini loads, for ``soundini weights import`` and ``fetch``."""
 
 from pathlib import Path
 
@@ -32,7 +32,7 @@ def import_checkpoint(path: Path, formats: tuple[Format, ...] = FORMATS) -> Impo
         converted = kind.convert(state)
     target = converted_file(kind.name)
     note = read_note(path)
-    for name, content in kind.texts.items():
+    for name, content in kind.json_files.items():
         write_json(target.parent / name, content)
     write_safetensors(target, converted, {NOTE: note})
     numbers = sum(value.numel() for value in converted.values())

@@ -1,4 +1,4 @@
-"""Optical flow with torchvision's RAFT, which is accurate and differentiable, but needs weights."""
+"""Optical flow with torchvision's RAFT, which the paper uses. It is accurate and differentiable, but needs downloaded weights."""
 
 import math
 from pathlib import Path

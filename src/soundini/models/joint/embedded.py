@@ -1,4 +1,8 @@
-"""The joint space of a user's pack: small image and sound towers, with one direction for each class of sounds."""
+"""The joint space of a pack that a user trained, and of the pack ``debug``. It replaces CLIP and the sound encoder.
+
+A small image network and a small sound network (the *towers*) embed into one space, in which each class of sounds has a
+direction, its *prototype*. Packs were saved with three architectures of the sound tower, which are told apart by their weights.
+"""
 
 from collections.abc import Mapping, Sequence
 from itertools import pairwise
@@ -15,7 +19,7 @@ from soundini.base.dnn import softmax
 from soundini.base.settings_files import read_json
 from soundini.models.joint.pooling import STRIDE, SoundSteps, pool_around, pooled_width
 from soundini.models.joint.spectrogram import log_power, mel_power, sliding_windows
-from soundini.models.state_files import loading
+from soundini.models.state_files import loading, seeded
 from soundini.sound.hearing.mel import MelConfig, log_mel, mel_spectrogram
 from soundini.sound.hearing.segments import segment_steps, sharpen, smooth
 
@@ -50,6 +54,7 @@ class ImageTower(nn.Module):
         (160, 256, 2),
         (256, 256, 1),
     )
+    """Input channels, output channels and stride of each block."""
 
     def __init__(self, dim: int = 256) -> None:
         super().__init__()
@@ -58,18 +63,14 @@ class ImageTower(nn.Module):
         self.norm = nn.GroupNorm(8, 256)
         self.out = nn.Linear(512, dim)
 
-    def features(self, x: Tensor) -> Tensor:
-        """Compute the mean and maximum of each feature, ``[B, 512]``."""
-        h = F.silu(self.norm(self.blocks(self.stem(F.pixel_unshuffle(x, 2))))).float()
-        return torch.cat([h.mean((2, 3)), h.amax((2, 3))], 1)
-
     def forward(self, x: Tensor) -> Tensor:
         """Embed images.
 
         Shape:
             ``x``: ``[B, 3, H, W]`` in [-1, 1], sides multiples of 16 (trained at 64); returns ``[B, dim]``, not normalised.
         """
-        return self.out(self.features(x))
+        h = F.silu(self.norm(self.blocks(self.stem(F.pixel_unshuffle(x, 2))))).float()
+        return self.out(torch.cat([h.mean((2, 3)), h.amax((2, 3))], 1))
 
 
 class ResidualSoundNetwork(nn.Module):
@@ -171,8 +172,7 @@ class SoundHead(nn.Linear):
     def __init__(self, classes: int, width: int = sum(SoundNetwork.WIDTHS[1:])) -> None:
         features = pooled_width(width)
         super().__init__(features, classes)
-        with torch.random.fork_rng(devices=[]):
-            torch.manual_seed(0)
+        with seeded(0):
             self.inner = nn.Linear(features, self.HIDDEN)
             self.outer = nn.Linear(self.HIDDEN, classes, bias=False)
         nn.init.zeros_(self.outer.weight)
@@ -186,14 +186,8 @@ class SoundHead(nn.Linear):
             ``x``: ``[B, F]``, see :func:`pool_steps`; returns ``[B, classes]``.
         """
         logits = super().forward(x) + self.outer(F.gelu(self.inner(x)))
-        return logits / self.doubt(x)
+        return logits / (1 + ((x - self.centre) * self.scale).square().mean(-1, keepdim=True))
 
-    def doubt(self, x: Tensor) -> Tensor:
-        """Compute the divisor of the logits, 1 + d²: ``[B, F]`` -> ``[B, 1]``."""
-        return 1 + ((x - self.centre) * self.scale).square().mean(-1, keepdim=True)
-
-
-PROTOTYPES_FILE = "prototypes.safetensors"
 
 TEMPERATURE = 0.1
 """Temperature of the softmax over cosines, in training and in :meth:`EmbeddedJointSpace.name_sounds`."""
@@ -229,6 +223,8 @@ _KEY_OF_LOW_RANK = "convs.1.narrow.weight"
 """A weight that only the sound network of an :class:`EarlyJointSpace` has."""
 _KEY_OF_PLAIN = "convs.0.weight"
 """A weight that only a :class:`SoundNetwork` has."""
+_TAGGER_LAYERS = ("wide", "hidden", "out")
+"""Prefixes of layers that the file of a sound network may hold, and that are not used."""
 
 
 class EmbeddedJointSpace(nn.Module):
@@ -253,14 +249,13 @@ class EmbeddedJointSpace(nn.Module):
         *,
         prototypes: Mapping[str, Tensor],
         image_size: int = 64,
-        mel: MelConfig | None = None,
     ) -> None:
         super().__init__()
         self.image_tower, self.sound_network, self.sound_head = (
             m.eval().requires_grad_(False) for m in (image_tower, sound_network, sound_head)
         )
         self.prototypes = dict(prototypes)
-        self.mel = mel or MelConfig()
+        self.mel = MelConfig()
         self.dim = len(next(iter(prototypes.values())))
         self.image_size = image_size
         self.sample_rate = self.mel.sample_rate
@@ -272,20 +267,19 @@ class EmbeddedJointSpace(nn.Module):
         """Load ``config.json`` and the towers from a folder."""
         with loading("the joint space", folder, "repair the folder, or remove it to use CLIP"):
             config = read_json(folder / "config.json")
-            names = ("image_tower", "sound_network", "sound_head")
-            states = [_floats(folder / f"{name}.safetensors") for name in names]
-            prototypes = _floats(folder / PROTOTYPES_FILE)
-            states[1] = without_tags(states[1])
-            is_early = _KEY_OF_LOW_RANK in states[1]
-            if is_early:
-                cls = EarlyJointSpace
-                states[1] = _of_full_rank(states[1])
-            network = SoundNetwork() if _KEY_OF_PLAIN in states[1] else ResidualSoundNetwork()
-            head: nn.Module = SoundHead(len(prototypes), network.width)
-            if is_early:
+            image_state, sound_state, head_state, prototypes = (
+                _floats(folder / f"{name}.safetensors")
+                for name in ("image_tower", "sound_network", "sound_head", "prototypes")
+            )
+            sound_state = {k: v for k, v in sound_state.items() if not k.startswith(_TAGGER_LAYERS)}
+            network = SoundNetwork() if _KEY_OF_PLAIN in sound_state else ResidualSoundNetwork()
+            if _KEY_OF_LOW_RANK in sound_state:
+                cls, sound_state = EarlyJointSpace, _of_full_rank(sound_state)
                 head = nn.Linear(SoundNetwork.WIDTHS[-1], config["dim"])
+            else:
+                head = SoundHead(len(prototypes), network.width)
             towers = ImageTower(config["dim"]), network, head
-            for tower, state in zip(towers, states, strict=True):
+            for tower, state in zip(towers, (image_state, sound_state, head_state), strict=True):
                 tower.load_state_dict(state)
         return cls(*towers, prototypes=prototypes, image_size=config["image_size"])
 
@@ -350,7 +344,7 @@ class EmbeddedJointSpace(nn.Module):
 
     def name_sounds(self, sound_embeds: Tensor) -> list[dict[str, float]]:
         """Return the classes' probabilities, softmax(cosine / 0.1)."""
-        shares = self._shares(sound_embeds)
+        shares = (sound_embeds @ self._basis(sound_embeds).T / TEMPERATURE).softmax(-1)
         return [dict(zip(self.sound_classes, row, strict=True)) for row in shares.tolist()]
 
     @property
@@ -368,15 +362,12 @@ class EmbeddedJointSpace(nn.Module):
         rest = (1 - z.square().sum(-1, keepdim=True)).clamp_min(0)
         return F.normalize((z + (rest / shares.shape[-1]).sqrt()) @ self._basis(shares), dim=-1)
 
-    def _shares(self, sound_embeds: Tensor) -> Tensor:
-        return (sound_embeds @ self._basis(sound_embeds).T / TEMPERATURE).softmax(-1)
-
     def _basis(self, like: Tensor) -> Tensor:
         return torch.stack([self.prototypes[name] for name in self.sound_classes]).to(like)
 
 
 class EarlyJointSpace(EmbeddedJointSpace):
-    """The joint space of the oldest packs, which recognises a moment by the 2.3 seconds around it."""
+    """A joint space with a linear sound head, which recognises a moment by the 2.3 seconds around it."""
 
     COLUMNS = 100
     """Length of a window in training."""
@@ -398,15 +389,6 @@ class EarlyJointSpace(EmbeddedJointSpace):
         parts = windows.split(self._BATCH_SIZE)
         features = [self.sound_network(part)[:, :last].amax(2) for part in parts]
         return F.normalize(self.sound_head(torch.cat(features)), dim=-1).to(waveform.device)
-
-
-def without_tags(state: Mapping[str, Tensor]) -> dict[str, Tensor]:
-    """Leave the old tagger's own layers out of the weights of a sound network."""
-    return {
-        name: value
-        for name, value in state.items()
-        if not name.startswith(("wide", "hidden", "out"))
-    }
 
 
 def _floats(path: Path) -> dict[str, Tensor]:

@@ -1,4 +1,8 @@
-"""Our sound encoder f_s: a trained head that maps the frozen features of the ear into CLIP's space."""
+"""The sound encoder of the default edit (the paper's f_s): a small trained head that maps a sound into CLIP's space.
+
+Its inputs are the frozen features and the class probabilities (*shares*) of the *ear*, which is soundini's sound classifier. The
+*phrases* of a class are the texts that describe what an edit shows for it.
+"""
 
 from pathlib import Path
 from typing import Self
@@ -14,9 +18,9 @@ from soundini.models.state_files import loading, read_state, without_weights
 from soundini.models.store import SOUND_HEAD, converted_file
 from soundini.sound.hearing.ear import Ear, embedded_ear
 
-_RESIDUAL = 0.03
+_RESIDUAL_SCALE = 0.03
 """Factor on the output of the hidden layer, so that early steps stay near the vectors of the classes."""
-_REACH = 2.0
+_CONTEXT_SECONDS = 2.0
 """Seconds on either side of a moment whose windows are averaged."""
 
 
@@ -54,8 +58,8 @@ class SoundHead(nn.Module):
     def forward(self, features: Tensor, shares: Tensor, dropout: float = 0.0) -> Tensor:
         components = (features - self.mean) @ self.projection
         hidden = F.dropout(F.gelu(self.hidden(F.dropout(components, dropout))), dropout)
-        named = F.normalize(shares @ self.names, dim=-1)
-        return F.normalize(named + _RESIDUAL * self.out(hidden), dim=-1)
+        of_classes = F.normalize(shares @ self.names, dim=-1)
+        return F.normalize(of_classes + _RESIDUAL_SCALE * self.out(hidden), dim=-1)
 
 
 class HeadSpace(PhraseSpace):
@@ -86,7 +90,7 @@ class HeadSpace(PhraseSpace):
         self, shares: np.ndarray, samples: np.ndarray, times: np.ndarray, reach: float | None
     ) -> Tensor:
         """Embed a sound whose classes are already decided, ``[T, classes]``. The result is on the CPU."""
-        features = self.ear.features_at(samples, times, reach or _REACH)
+        features = self.ear.features_at(samples, times, reach or _CONTEXT_SECONDS)
         return self.head(*map(self.head.mean.new_tensor, (features, shares))).cpu()
 
 

@@ -1,5 +1,6 @@
-"""Run the image tower of open_clip at less cost: on views with fewer patches, and in bfloat16."""
+"""Run CLIP's image tower at less cost during guidance: on small images, which have fewer patches, and in bfloat16."""
 
+import math
 from typing import Any
 
 import torch
@@ -7,8 +8,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from soundini.models.compute import round_matrices
-
-_QUICK = 1.702
+from soundini.models.joint.clip import GELU_SLOPE, HEAD_WIDTH
 
 
 class RoundedTower(nn.Module):
@@ -16,12 +16,12 @@ class RoundedTower(nn.Module):
 
     Args:
         tower: is changed in place.
-        mean: of the pixels with which it was trained, and ``std`` their deviation.
+        mean: the mean colour of its training images, and ``std`` their deviation.
     """
 
-    def __init__(self, tower: Any, mean: Tensor, std: Tensor) -> None:
+    def __init__(self, tower: Any, image_size: int, mean: Tensor, std: Tensor) -> None:
         super().__init__()
-        self.tower, self.image_size = tower, tower.image_size[0]
+        self.tower, self.image_size = tower, image_size
         self._mean, self._std = mean, std
         round_matrices(tower)
 
@@ -39,7 +39,7 @@ def encode_small(tower: Any, pixels: Tensor) -> Tensor:
     patches = F.unfold(pixels, kernel.shape[2:], stride=kernel.shape[2:]).mT.contiguous()
     patches = F.linear(patches, kernel.flatten(1))
     positions = tower.positional_embedding
-    grid = positions[1:].T.unflatten(1, tower.grid_size)[None]
+    grid = positions[1:].T.unflatten(1, (math.isqrt(len(positions) - 1), -1))[None]
     grid = F.interpolate(grid, (side, side), mode="bilinear", align_corners=True)
     first = (tower.class_embedding + positions[0]).expand(len(pixels), 1, -1)
     tokens = tower.ln_pre(torch.cat([first, patches + grid.flatten(2).mT], 1))
@@ -49,17 +49,17 @@ def encode_small(tower: Any, pixels: Tensor) -> Tensor:
     return tower.ln_post(_run_block(last, tokens, 1)[:, 0]) @ tower.proj
 
 
-def _run_block(block: Any, tokens: Tensor, wanted: int) -> Tensor:
-    """Compute a transformer block for the first tokens, with fewer copies and saved activations than its own method."""
+def _run_block(block: Any, tokens: Tensor, count: int) -> Tensor:
+    """Compute a block's output for the first ``count`` tokens, with fewer copies and saved activations than its ``forward``."""
     attention, mlp = block.attn, block.mlp
     packed = F.linear(block.ln_1(tokens), attention.in_proj_weight, attention.in_proj_bias)
-    heads = packed.to(tokens.dtype).unflatten(2, (3, attention.num_heads, -1))
+    heads = packed.to(tokens.dtype).unflatten(2, (3, -1, HEAD_WIDTH))
     q, k, v = (x.transpose(1, 2) for x in heads.unbind(2))
-    # In bfloat16, its gradient would take as long on a CPU as all the rest.
+    # In bfloat16, the gradient of attention would take as long on a CPU as all the rest.
     with torch.autocast("cpu", enabled=False):
-        attended = F.scaled_dot_product_attention(q[:, :, :wanted], k, v)
-    tokens = tokens[:, :wanted] + attention.out_proj(attended.transpose(1, 2).flatten(2))
+        attended = F.scaled_dot_product_attention(q[:, :, :count], k, v)
+    tokens = tokens[:, :count] + attention.out_proj(attended.transpose(1, 2).flatten(2))
     # QuickGELU is silu(a x) / a. Both factors are applied where the tokens are narrow.
-    hidden = F.linear(_QUICK * block.ln_2(tokens), mlp.c_fc.weight, _QUICK * mlp.c_fc.bias)
-    added = F.linear(F.silu(hidden), mlp.c_proj.weight, _QUICK * mlp.c_proj.bias)
-    return tokens.add(added, alpha=1 / _QUICK)
+    hidden = F.linear(GELU_SLOPE * block.ln_2(tokens), mlp.c_fc.weight, GELU_SLOPE * mlp.c_fc.bias)
+    added = F.linear(F.silu(hidden), mlp.c_proj.weight, GELU_SLOPE * mlp.c_proj.bias)
+    return tokens.add(added, alpha=1 / GELU_SLOPE)

@@ -1,4 +1,4 @@
-"""Tell the kinds of sound apart by a joint space."""
+"""Classify sounds by the joint space of a user's pack, in place of soundini's own classifier."""
 
 import numpy as np
 import torch

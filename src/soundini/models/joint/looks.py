@@ -1,4 +1,8 @@
-"""Targets for sampling in CLIP's space, and the look that is nearest to one."""
+"""Turn CLIP embeddings of sounds and words into *targets*, the vectors towards which guidance pulls the frames.
+
+Raw text embeddings lead to paintings and letters, so a target is moved towards photographs. The *distinct* part of an embedding
+is what remains without the directions that all captions and photographs share. A *look* is a kind of material, such as flames.
+"""
 
 from collections.abc import Iterable
 from functools import lru_cache
@@ -25,24 +29,27 @@ ARTWORKS = (
 )
 MEAN_PHOTOGRAPH = Path(__file__).with_name("mean_photograph.safetensors")
 """What the embeddings of all photographs have in common. ``bench/mean_photograph.py`` writes it."""
-CAPTION = 0.8
-"""Fraction that is removed from a target of what all phrases have in common. It says "a caption", and no picture can show it."""
-PHOTOGRAPH = 0.42
-"""Least cosine between a target and the mean photograph. Words have half of that."""
-REALISM = 0.5
+_CAPTION_REMOVED = 0.8
+"""Fraction of the mean phrase that is removed from a target. That direction means "a caption", which no image can show."""
+_MIN_PHOTOGRAPH_COSINE = 0.42
+"""Least cosine between a target and the mean photograph. Text embeddings have half of it."""
+_REALISM_WEIGHT = 0.5
 """Weight of the direction from artworks to photographs in a target."""
-SHARPNESS = 25.0
+_INVERSE_TEMPERATURE = 25.0
 """Inverse temperature of the softmax over the phrases."""
-DISTINCT = 0.75
+_DISTINCT_LENGTH = 0.75
 """Length of what is distinct in a phrase of the table, relative to what is common."""
 HUES = ("grey", "red", "orange", "yellow", "green", "turquoise", "blue", "purple", "brown")
-KEPT_TEXTS = 64
+_CACHED_TEXTS = 64
 BOLT = "forked lightning, a long thin jagged bolt"
+"""The phrase that guides a flash of lightning."""
 
 
 class Looks:
+    """Embeds phrases in a joint space, and compares embeddings by their distinct parts."""
+
     def __init__(self, space: EmbedsText) -> None:
-        self._embedded = lru_cache(KEPT_TEXTS)(lambda *texts: space.embed_text(texts).cpu())
+        self._embedded = lru_cache(_CACHED_TEXTS)(lambda *texts: space.embed_text(texts).cpu())
         phrases = [(i, text) for i, look in enumerate(LOOKS.values()) for text in look.phrases]
         embeds = self.embed_captions(text for _, text in phrases)
         photographs, artworks = (space.embed_text(t).cpu().mean(0) for t in (PHOTOGRAPHS, ARTWORKS))
@@ -61,10 +68,10 @@ class Looks:
 
     def targets(self, embeds: Tensor) -> Tensor:
         """Turn embeddings ``[T, D]`` of sounds or words into targets that lead to photographs rather than paintings."""
-        caption = CAPTION * (embeds @ self._caption)[:, None] * self._caption
-        missing = (PHOTOGRAPH - embeds @ self._photograph).clamp(min=0)
+        caption = _CAPTION_REMOVED * (embeds @ self._caption)[:, None] * self._caption
+        missing = (_MIN_PHOTOGRAPH_COSINE - embeds @ self._photograph).clamp(min=0)
         photograph = missing[:, None] * self._photograph
-        return F.normalize(embeds - caption + photograph + REALISM * self._realism, dim=-1)
+        return F.normalize(embeds - caption + photograph + _REALISM_WEIGHT * self._realism, dim=-1)
 
     def direction(self, towards: Iterable[str], away: Iterable[str]) -> Tensor:
         """Return the unit vector that leads from some captions to others, ``[D]``."""
@@ -81,20 +88,20 @@ class Looks:
         return self.mutual_likeness(embeds, self.embed_captions(phrases))
 
     def mutual_likeness(self, embeds: Tensor, others: Tensor) -> Tensor:
-        """Return the same of two sets of embeddings, ``[T, others]``."""
+        """Return the cosines between the distinct parts of two sets of embeddings, ``[T, others]``."""
         return self.distinct(embeds) @ self.distinct(others).T
 
     def nearest(self, embeds: Tensor) -> np.ndarray:
         """Return the share of each of :data:`~soundini.sound.hearing.looks.LOOKS` in embeddings ``[T, D]``."""
         likeness = self.distinct(embeds) @ self._phrases.T
-        return (torch.softmax(SHARPNESS * likeness, -1) @ self._members).numpy()
+        return (torch.softmax(_INVERSE_TEMPERATURE * likeness, -1) @ self._members).numpy()
 
     def embed_captions(self, phrases: Iterable[str]) -> Tensor:
         return self._embedded(*(TEMPLATES[0].format(text) for text in phrases))
 
     def as_captions(self, embeds: Tensor) -> Tensor:
         """Give the embeddings of our sound encoder what all captions have in common, so that both mix and guide alike."""
-        return F.normalize(self._caption + DISTINCT * self.distinct(embeds), dim=-1)
+        return F.normalize(self._caption + _DISTINCT_LENGTH * self.distinct(embeds), dim=-1)
 
     def distinct(self, embeds: Tensor) -> Tensor:
         """Remove what all captions and all photographs have in common."""

@@ -1,4 +1,7 @@
-"""Tell the colour of a target by words. Guidance alone leaves a surface grey."""
+"""Estimate the colour of what a frame is to show, by comparing its CLIP target with phrases that name colours.
+
+Sampling starts from this colour, because guidance alone leaves a surface grey.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -38,11 +41,11 @@ COLOURS = {
     "a wet street": (0.3, 0.34, 0.39),
 }
 """RGB in [0, 1]. The table was written by a language model."""
-SHARPNESS = 25.0
-"""Inverse temperature of the softmax over them."""
+_INVERSE_TEMPERATURE = 25.0
+"""Inverse temperature of the softmax over these phrases."""
 COLD = ("ocean waves", "a river", "a waterfall", "water", "rain", "storm clouds", "snow", "fog")
-IS_COLD = 0.22
-"""Cosine with the nearest of these from which embers are known to be wrong. A flood has 0.29, and poppies 0.03."""
+_COLD_COSINE = 0.22
+"""Cosine with the nearest of ``COLD`` above which a target has no embers. A flood has 0.29, and poppies 0.03."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -51,7 +54,7 @@ class Palette:
 
     Args:
         colours: in [-1, 1], ``[T, 3]``.
-        is_cold: whether it is water or weather, in which nothing glows, ``[T]``.
+        is_cold: whether the target is water or weather, in which nothing glows, ``[T]``.
     """
 
     colours: Tensor
@@ -59,9 +62,9 @@ class Palette:
 
     @classmethod
     def of(cls, looks: Looks, embeds: Tensor) -> Palette:
-        shares = torch.softmax(SHARPNESS * looks.likeness(embeds, COLOURS), 1)
+        shares = torch.softmax(_INVERSE_TEMPERATURE * looks.likeness(embeds, COLOURS), 1)
         colours = 2 * shares @ torch.tensor(list(COLOURS.values())) - 1
-        return cls(colours, looks.likeness(embeds, COLD).amax(1) > IS_COLD)
+        return cls(colours, looks.likeness(embeds, COLD).amax(1) > _COLD_COSINE)
 
     @classmethod
     def plain(cls, looks: Sequence[Look]) -> Palette:

@@ -1,102 +1,48 @@
-"""The joint space of the paper: CLIP for images and text, and a sound encoder for its space."""
+"""The joint space of the paper: CLIP for images and texts, and the four published sound encoders for its space.
+
+In a *joint space*, the cosine between the embeddings of an image and a sound says how well they match. A *tower* is the
+encoder of one kind of input. Each sound encoder has a *front end*, which is the spectrogram that it was trained on.
+"""
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from copy import deepcopy
-from dataclasses import dataclass
-from functools import cached_property, lru_cache
-from importlib.util import find_spec
+from functools import cache, cached_property
+from importlib.util import find_spec, module_from_spec, spec_from_file_location
 from pathlib import Path
-from typing import Any
+from typing import Self
 
 import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from soundini.base.memory import no_collection
 from soundini.base.settings_files import read_json
 from soundini.errors import ModelError
+from soundini.models.joint.clip import (
+    ClipConfig,
+    ClipNetwork,
+    TextTower,
+    VisionTransformer,
+    count_layers,
+    image_tower,
+)
 from soundini.models.joint.image_tower import RoundedTower, encode_small
 from soundini.models.joint.spectrogram import PAPER_FRONT_END, FrontEnd, sliding_windows
-from soundini.models.state_files import (
-    PublishedNetwork,
-    load_weights,
-    loading,
-    naming,
-    read_state,
-    without_weights,
-)
+from soundini.models.state_files import load_weights, loading, naming, read_state, without_weights
 from soundini.models.store import weights_hash
 from soundini.models.stored import StoredResults
 
-_MEAN = (0.48145466, 0.4578275, 0.40821073)
-_STD = (0.26862954, 0.26130258, 0.27577711)
-_HEAD_WIDTH = 64
-_SWIN_SIDE = 224
-
-
-@dataclass(frozen=True)
-class ClipConfig:
-    """Sizes of a CLIP with a vision transformer. The defaults are those of ViT-B/32."""
-
-    patch: int = 32
-    image_size: int = 224
-    width: int = 768
-    layers: int = 12
-    text_width: int = 512
-    text_layers: int = 12
-    dim: int = 512
-    context_length: int = 77
-    vocab_size: int = 49_408
-
-    @classmethod
-    def of(cls, state: Mapping[str, Tensor]) -> ClipConfig:
-        """Read the sizes from the shapes of the weights."""
-        width, _, patch, _ = state["visual.conv1.weight"].shape
-        side = round((len(state["visual.positional_embedding"]) - 1) ** 0.5)
-        return cls(
-            patch=patch,
-            image_size=patch * side,
-            width=width,
-            layers=count_layers(state, "visual.transformer.resblocks."),
-            text_width=len(state["ln_final.weight"]),
-            text_layers=count_layers(state, "transformer.resblocks."),
-            dim=state["text_projection"].shape[1],
-            context_length=len(state["positional_embedding"]),
-            vocab_size=len(state["token_embedding.weight"]),
-        )
-
-
-def clip_network(config: ClipConfig) -> nn.Module:
-    """Build open_clip's network, with OpenAI's names, on the meta device."""
-    open_clip = import_open_clip()
-    with without_weights():
-        return open_clip.CLIP(
-            config.dim,
-            open_clip.CLIPVisionCfg(
-                layers=config.layers,
-                width=config.width,
-                head_width=_HEAD_WIDTH,
-                patch_size=config.patch,
-                image_size=config.image_size,
-            ),
-            open_clip.CLIPTextCfg(
-                context_length=config.context_length,
-                vocab_size=config.vocab_size,
-                width=config.text_width,
-                heads=config.text_width // _HEAD_WIDTH,
-                layers=config.text_layers,
-            ),
-            quick_gelu=True,
-        )
+_WEIGHTS_FILE = "model.safetensors"
+_PIXEL_MEAN = (0.48145466, 0.4578275, 0.40821073)
+_PIXEL_STD = (0.26862954, 0.26130258, 0.27577711)
 
 
 class ClipTowers(nn.Module):
-    """The image and the text tower of a ViT CLIP, in open_clip's implementation with QuickGELU.
+    """A frozen CLIP that embeds images and texts.
 
     Args:
         state: OpenAI's weights by their published names. The sizes are read from their shapes.
-        file: where they were read. With it, embedded texts are stored, and the network is built only when it is needed.
+        file: where the weights were read. With it, embedded texts are stored, and a tower is built only when it is needed.
 
     Attributes:
         image_size: side in pixels of the images.
@@ -108,43 +54,32 @@ class ClipTowers(nn.Module):
     def __init__(self, state: Mapping[str, Tensor], file: Path | None = None) -> None:
         super().__init__()
         try:
-            config = ClipConfig.of(state)
+            self._config = ClipConfig.of(state)
         except KeyError as error:
             raise ModelError(
                 "these are not the weights of a CLIP with a vision transformer ({why} is missing); import "
                 "ViT-B-32.pt or ViT-B-16.pt",
                 why=error,
             ) from None
-        self._state, self._file, self._hash = state, file, file and weights_hash(file)
-        self.dim = config.dim
-        self.image_size = config.image_size
-        self.register_buffer("mean", torch.tensor(_MEAN).view(1, 3, 1, 1), persistent=False)
-        self.register_buffer("std", torch.tensor(_STD).view(1, 3, 1, 1), persistent=False)
+        import_open_clip()  # fails now rather than at the first text
+        self._file, self._hash = file, file and weights_hash(file)
+        self.dim, self.image_size = self._config.dim, self._config.image_size
+        self.register_buffer("mean", torch.tensor(_PIXEL_MEAN).view(1, 3, 1, 1), persistent=False)
+        self.register_buffer("std", torch.tensor(_PIXEL_STD).view(1, 3, 1, 1), persistent=False)
         if file is None:
-            self._build()
+            self._modules["network"] = self._build(ClipNetwork, state)
 
     @classmethod
     def from_folder(cls, folder: Path, *, lazy: bool = False) -> ClipTowers:
         weights = read_state(file := folder / _WEIGHTS_FILE)
         with naming(folder):
-            return cls(weights, file if lazy and find_spec("open_clip") else None)
+            return cls(weights, file if lazy else None)
 
     @property
-    def network(self) -> Any:
+    def network(self) -> ClipNetwork:
         if "network" not in self._modules:
-            assert self._file is not None
-            with naming(self._file.parent), no_collection():
-                self._build()
-        return self._modules["network"]
-
-    @torch.inference_mode(False)
-    def _build(self) -> None:
-        network: Any = clip_network(ClipConfig.of(self._state))
-        load_weights(network, {k: v.detach().float() for k, v in self._state.items()}, "a CLIP")
-        # the attention mask is not among the weights, and has no values on the meta device
-        network.attn_mask = torch.full(network.attn_mask.shape, float("-inf")).triu_(1)
-        self._modules["network"] = network.eval().requires_grad_(False).to(self.mean)
-        self._state = {}
+            self._modules["network"] = self._read(ClipNetwork)
+        return self._modules["network"]  # pyright: ignore[reportReturnType]
 
     @property
     def device(self) -> torch.device:
@@ -157,17 +92,19 @@ class ClipTowers(nn.Module):
             ``images``: ``[B, 3, S, S]`` with S = ``image_size``, or less at a lower cost; returns ``[B, dim]`` of unit length.
         """
         pixels = ((images + 1.0) / 2.0 - self.mean) / self.std
-        tower, whole = self.network.visual, images.shape[-1] == self.image_size
-        embeds = tower(pixels) if whole else encode_small(tower, pixels)
+        if images.shape[-1] == self.image_size:
+            embeds = self.network.encode_image(pixels)
+        else:
+            embeds = encode_small(self.network.visual, pixels)
         return F.normalize(embeds.float(), dim=-1)
 
     @cached_property
     @torch.inference_mode(False)
     def rounded(self) -> RoundedTower:
         """The image tower in bfloat16, on a CPU."""
-        reader = self._reader()
-        tower = deepcopy(self.network.visual) if reader is self else reader.network.visual
-        return RoundedTower(tower, self.mean, self.std)
+        is_read = self._reads_anew
+        tower = self._read(image_tower, "visual.") if is_read else deepcopy(self.network.visual)
+        return RoundedTower(tower, self.image_size, self.mean, self.std)
 
     @torch.no_grad()
     def embed_text(self, texts: Sequence[str]) -> Tensor:
@@ -175,43 +112,74 @@ class ClipTowers(nn.Module):
         if self._file is None:
             return self._embed_text(texts)
         stored = StoredResults(self._hash, self.device, self.mean.dtype)
-        with torch.autocast(
-            self.device.type, enabled=False
-        ):  # a caller's would round what is stored
-            embeds = stored.once(
-                [*texts], lambda: self._reader()._embed_text(texts).numpy(force=True)
-            )
+        # A caller's autocast would round what is stored.
+        with torch.autocast(self.device.type, enabled=False):
+            embeds = stored.once([*texts], lambda: self._embed_text(texts).numpy(force=True))
         return torch.tensor(embeds, device=self.device)
 
-    @torch.inference_mode(False)
-    def _reader(self) -> ClipTowers:
-        """Return towers for one use. On a CPU they map the file anew, so the weights that are read leave memory with them."""
-        if self._file is None or not self.mean.is_cpu or self.mean.dtype != torch.float32:
-            return self
-        with no_collection():
-            return ClipTowers.from_folder(self._file.parent)
-
     def _embed_text(self, texts: Sequence[str]) -> Tensor:
-        self.network.to(self.device)  # the text tower may be on the CPU, see offload()
-        network = self.network
-        tokens = _tokenizer()(list(texts))
-        ends = tokens.argmax(-1)
-        # No token sees those after it, so the padding can be left out. It is most of the work.
-        length = int(ends.max()) + 1
-        x = network.token_embedding(tokens[:, :length].to(self.device))
-        x = x + network.positional_embedding[:length]
-        x = network.transformer(x, attn_mask=network.attn_mask[:length, :length])
-        last = network.ln_final(x[torch.arange(len(x)), ends])
-        return F.normalize((last @ network.text_projection).float(), dim=-1)
+        # ClipSpace.offload may have moved the text tower to the CPU.
+        tower = self._read(TextTower) if self._reads_anew else self.network.to(self.device)
+        return F.normalize(tower.encode_text(_tokenizer()(list(texts))).float(), dim=-1)
+
+    @property
+    def _reads_anew(self) -> bool:
+        """Whether a tower that is used only once maps the file again, so that its weights leave memory with it."""
+        return self._file is not None and self.mean.is_cpu and self.mean.dtype == torch.float32
+
+    def _read[T: nn.Module](self, kind: Callable[[ClipConfig], T], prefix: str = "") -> T:
+        assert self._file is not None
+        state = read_state(self._file)
+        with naming(self._file.parent):
+            return self._build(
+                kind,
+                {key.removeprefix(prefix): state[key] for key in state if key.startswith(prefix)},
+            )
+
+    @torch.inference_mode(False)
+    def _build[T: nn.Module](
+        self, kind: Callable[[ClipConfig], T], state: Mapping[str, Tensor]
+    ) -> T:
+        """Build CLIP or one of its towers from the weights that it has names for."""
+        with without_weights():
+            network = kind(self._config)
+        needed = network.state_dict().keys() & state.keys()
+        load_weights(network, {key: state[key].detach().float() for key in needed}, "a CLIP")
+        return network.eval().requires_grad_(False).to(self.mean)
 
 
-@lru_cache(maxsize=1)
-def _tokenizer() -> Any:
-    """Load CLIP's vocabulary, which takes a tenth of a second."""
-    return import_open_clip().SimpleTokenizer()
+def import_open_clip() -> Path:
+    """Return the source file of open_clip's tokenizer, which is all that we need of that optional package."""
+    spec = find_spec("open_clip")
+    if spec is None or spec.origin is None:
+        raise ModelError(
+            'CLIP needs open_clip; in your clone of soundini, run: pip install ".[paper]"'
+        )
+    return Path(spec.origin).with_name("tokenizer.py")
 
 
-class SwinSoundEncoder(PublishedNetwork):
+@cache
+def _tokenizer() -> Callable[[list[str]], Tensor]:
+    """Load the tokenizer from its file, because importing its package takes seconds."""
+    spec = spec_from_file_location("clip_tokenizer", import_open_clip())
+    assert spec is not None
+    assert spec.loader is not None
+    spec.loader.exec_module(module := module_from_spec(spec))
+    return module.SimpleTokenizer()
+
+
+class _PublishedEncoder(nn.Module):
+    """A sound encoder with the sizes of its published weights."""
+
+    @classmethod
+    def from_state(cls, state: Mapping[str, Tensor]) -> Self:
+        """Load converted weights, for inference."""
+        encoder = cls()
+        encoder.load_state_dict(dict(state))
+        return encoder.eval().requires_grad_(False)
+
+
+class SwinSoundEncoder(_PublishedEncoder):
     """timm's ``swin_tiny_patch4_window7_224`` with one input channel and 512 outputs.
 
     Its parameters have the names of timm 0.9 and later, to which the "tpami_encoder" checkpoint is converted.
@@ -227,7 +195,7 @@ class SwinSoundEncoder(PublishedNetwork):
         ``windows``: ``[B, mel, columns]`` in [0, 1]; returns ``[B, dim]``, not normalised.
     """
 
-    def __init__(self, feature_extractor: nn.Module | None = None, side: int = _SWIN_SIDE) -> None:
+    def __init__(self, feature_extractor: nn.Module | None = None, side: int = 224) -> None:
         super().__init__()
         self.feature_extractor = feature_extractor or _swin_tiny()
         self.side = side
@@ -258,7 +226,7 @@ _WAV2CLIP_HOP = 353
 _WAV2CLIP_SECONDS = 10
 
 
-class ResNetSoundEncoder(PublishedNetwork):
+class ResNetSoundEncoder(_PublishedEncoder):
     """A 3x3 convolution from one channel to three, followed by timm's ``resnet18`` with 512 outputs.
 
     The mel window is resized to 512 rows and 128 columns, and then reshaped, not transposed, to 128 rows and 512 columns. This
@@ -311,7 +279,7 @@ WAV2CLIP_FRONT_END = FrontEnd(
 """A linear spectrogram with 257 bands. The encoder normalises each window, so loudness has no effect."""
 
 
-class Wav2ClipSoundEncoder(PublishedNetwork):
+class Wav2ClipSoundEncoder(_PublishedEncoder):
     """torchvision's ResNet-18 with one input channel, followed by two linear layers into CLIP's space.
 
     Shape:
@@ -345,11 +313,11 @@ class Wav2ClipSoundEncoder(PublishedNetwork):
         return self.audio_transform(self.audio_encoder(self.image(windows)))
 
 
-COLUMNS = 1000
+_VIPANT_COLUMNS = 1000
 """Length of VIP-ANT's input in frames of 10 ms."""
 
 _VIPANT_RATE = 44_100
-_BANDS = 128
+_VIPANT_BANDS = 128
 _FRAME_LENGTH = 1102
 _HOP_LENGTH = 441
 _FFT_LENGTH = 2048
@@ -388,12 +356,12 @@ def kaldi_filter_bank(waveform: Tensor) -> Tensor:
     return torch.cat(blocks, dim=1).clamp_min(torch.finfo(torch.float32).eps).log()
 
 
-@lru_cache(maxsize=1)
+@cache
 def _filters() -> Tensor:
     """Make triangular mel filters, ``[128, 1025]``, without the last frequency, as in Kaldi."""
     low, high = (1127.0 * math.log1p(edge / 700.0) for edge in (_MIN_FREQUENCY, _VIPANT_RATE / 2))
-    step = (high - low) / (_BANDS + 1)
-    left = low + step * torch.arange(_BANDS, dtype=torch.float64)[:, None]
+    step = (high - low) / (_VIPANT_BANDS + 1)
+    left = low + step * torch.arange(_VIPANT_BANDS, dtype=torch.float64)[:, None]
     bins = torch.arange(_FFT_LENGTH // 2 + 1, dtype=torch.float64)
     mel = 1127.0 * torch.log1p(bins * (_VIPANT_RATE / _FFT_LENGTH) / 700.0)[None]
     weights = torch.minimum((mel - left) / step, (left + 2 * step - mel) / step).clamp_min(0)
@@ -404,14 +372,14 @@ def _filters() -> Tensor:
 VIPANT_FRONT_END = FrontEnd(
     _VIPANT_RATE,
     _VIPANT_RATE / _HOP_LENGTH,
-    COLUMNS,
+    _VIPANT_COLUMNS,
     lambda waveform: kaldi_filter_bank(waveform - waveform.mean()),
     first_column=0.0125,
 )
 """Kaldi's filter bank of the whole clip, minus its mean. The level is not normalised."""
 
 
-class VipAntSoundEncoder(nn.Module):
+class VipAntSoundEncoder(VisionTransformer):
     """The image tower of CLIP ViT-B/32 with one input channel, overlapping patches, and 306 positions.
 
     Time is the vertical axis of the input. There is a patch of 32x32 every 16 frames and 24 bands. A window with less than 1000
@@ -422,21 +390,10 @@ class VipAntSoundEncoder(nn.Module):
     """
 
     def __init__(self, width: int = 768, layers: int = 12, dim: int = 512) -> None:
-        super().__init__()
-        patches = [(n - _PATCH) // s + 1 for n, s in zip((COLUMNS, _BANDS), _STRIDE, strict=True)]
-        transformer = import_open_clip().transformer
+        sides = zip((_VIPANT_COLUMNS, _VIPANT_BANDS), _STRIDE, strict=True)
+        count = math.prod((side - _PATCH) // stride + 1 for side, stride in sides)
         with torch.random.fork_rng(devices=[]):
-            self.conv1 = nn.Conv2d(1, width, _PATCH, _STRIDE, bias=False)
-            self.class_embedding = nn.Parameter(torch.zeros(width))
-            self.positional_embedding = nn.Parameter(
-                torch.zeros(1 + patches[0] * patches[1], width)
-            )
-            self.ln_pre = nn.LayerNorm(width)
-            self.transformer = transformer.Transformer(
-                width, layers, width // _HEAD_WIDTH, act_layer=transformer.QuickGELU
-            )
-            self.ln_post = nn.LayerNorm(width)
-            self.proj = nn.Parameter(torch.zeros(width, dim))
+            super().__init__(nn.Conv2d(1, width, _PATCH, _STRIDE, bias=False), count, layers, dim)
 
     @classmethod
     def from_state(cls, state: Mapping[str, Tensor]) -> VipAntSoundEncoder:
@@ -448,32 +405,13 @@ class VipAntSoundEncoder(nn.Module):
 
     def image(self, windows: Tensor) -> Tensor:
         """Crop or pad windows to the network's input, ``[B, 1, 1000, 128]``."""
-        surplus = max(windows.shape[-1] - COLUMNS, 0)
-        middle = windows[..., surplus // 2 : surplus // 2 + COLUMNS]
-        padded = F.pad(middle, (0, COLUMNS - middle.shape[-1]))
+        surplus = max(windows.shape[-1] - _VIPANT_COLUMNS, 0)
+        middle = windows[..., surplus // 2 : surplus // 2 + _VIPANT_COLUMNS]
+        padded = F.pad(middle, (0, _VIPANT_COLUMNS - middle.shape[-1]))
         return ((padded - _VIPANT_MEAN) / _VIPANT_STD).transpose(1, 2)[:, None]
 
-    def forward(self, windows: Tensor) -> Tensor:
-        patches = self.conv1(self.image(windows)).flatten(2).transpose(1, 2)
-        first = self.class_embedding.expand(len(patches), 1, -1)
-        tokens = torch.cat([first, patches], dim=1) + self.positional_embedding
-        return self.ln_post(self.transformer(self.ln_pre(tokens))[:, 0]) @ self.proj
-
-
-def count_layers(state: Mapping[str, Tensor], prefix: str) -> int:
-    return len({key[len(prefix) :].split(".")[0] for key in state if key.startswith(prefix)})
-
-
-def import_open_clip() -> Any:
-    """Import open_clip, which is slow and optional."""
-    try:
-        with torch.device("cpu"):  # older builds of torch compute something during the import
-            import open_clip
-    except ImportError:
-        raise ModelError(
-            'CLIP needs open_clip; in your clone of soundini, run: pip install ".[paper]"'
-        ) from None
-    return open_clip
+    def forward(self, windows: Tensor) -> Tensor:  # pyright: ignore[reportIncompatibleMethodOverride]
+        return super().forward(self.image(windows))
 
 
 _ENCODERS = {
@@ -483,8 +421,7 @@ _ENCODERS = {
     "wav2clip_audio": (Wav2ClipSoundEncoder, WAV2CLIP_FRONT_END),
 }
 
-_WEIGHTS_FILE = "model.safetensors"
-_BATCH_SIZE = 16
+_WINDOWS_AT_ONCE = 16
 
 
 class ClipSpace(nn.Module):
@@ -503,6 +440,7 @@ class ClipSpace(nn.Module):
         return self.clip.embed_text(texts)
 
     def offloadable(self) -> list[nn.Module]:
+        """List the networks that no step of sampling needs."""
         return [part for name, part in self.clip.network.named_children() if name != "visual"]
 
     def offload(self) -> None:
@@ -555,7 +493,7 @@ class PaperJointSpace(ClipSpace):
             length = max(round(window_seconds * rate), 1)
         embeds = [
             self.sound_encoder(sliding_windows(columns, centres, length))
-            for centres in ((times - front.first_column) * rate).split(_BATCH_SIZE)
+            for centres in ((times - front.first_column) * rate).split(_WINDOWS_AT_ONCE)
         ]
         return F.normalize(torch.cat(embeds), dim=-1).to(waveform.device)
 

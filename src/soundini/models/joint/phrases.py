@@ -1,4 +1,8 @@
-"""Embed a sound as CLIP's text embedding of its predicted classes."""
+"""A sound encoder without training: embed a sound as CLIP's text embedding of the classes that are heard in it.
+
+The *ear*, soundini's sound classifier, gives each class a probability (its *share*). The table of sounds lists *phrases* for each
+class, which describe what an edit shows for it.
+"""
 
 from collections.abc import Mapping, Sequence
 
@@ -13,25 +17,26 @@ from soundini.sound.hearing.ear import Ear
 from soundini.sound.hearing.listener import NO_EFFECT
 from soundini.sound.hearing.table import SoundClass
 
-SHARPNESS = 4
+_SHARE_EXPONENT = 4
 """Exponent of the shares of classes. A mixture of many phrases shows none of them."""
-SMALLEST_SHARE = 0.05
-OTHER_PHRASES = 0.2
+_MIN_SHARE = 0.05
+"""Fraction of the largest share below which a class is left out."""
+_FURTHER_PHRASE_WEIGHT = 0.2
 """Weight of each further phrase of a class, beside its first."""
 
 
 def sharpen_probabilities(shares: np.ndarray, table: Mapping[str, SoundClass]) -> np.ndarray:
     """Sharpen the shares of classes, ``[T, classes]``. Speech and silence only count where nothing else is heard."""
-    shown = [1e-2 if row.effect == NO_EFFECT else 1.0 for row in table.values()]
-    sharp = (shares * shown / shares.max(1, keepdims=True)) ** SHARPNESS
-    sharp *= sharp >= SMALLEST_SHARE * sharp.max(1, keepdims=True)
+    weights = [1e-2 if row.effect == NO_EFFECT else 1.0 for row in table.values()]
+    sharp = (shares * weights / shares.max(1, keepdims=True)) ** _SHARE_EXPONENT
+    sharp *= sharp >= _MIN_SHARE * sharp.max(1, keepdims=True)
     return (sharp / sharp.sum(1, keepdims=True)).astype(np.float32)
 
 
 def embed_phrases(space: EmbedsText, phrases: Sequence[str]) -> Tensor:
     """Mix the phrases of one class, ``[dim]``, on the CPU."""
     embeds = space.embed_text([f"a photo of {phrase}" for phrase in phrases]).cpu()
-    return F.normalize(embeds[0] + OTHER_PHRASES * embeds[1:].sum(0), dim=0)
+    return F.normalize(embeds[0] + _FURTHER_PHRASE_WEIGHT * embeds[1:].sum(0), dim=0)
 
 
 class PhraseSpace(ClipSpace):

@@ -1,4 +1,8 @@
-"""Features, levels and texture of a sound over time, and their statistics."""
+"""Summarise a stretch of sound as one vector, which the sound head of a user's pack classifies (see ``embedded.py``).
+
+The vector holds statistics of the sound network's features, of the levels in a few bands, and of the sound's texture.
+A *step* is eight columns of the spectrogram, or 0.19 s.
+"""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

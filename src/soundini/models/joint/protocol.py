@@ -1,4 +1,7 @@
-"""Interfaces of a joint space of sounds and images."""
+"""The interfaces of a *joint space*: encoders that embed sounds and images so that the cosine says how well they match.
+
+Every sound encoder implements :class:`JointSpace`, also one that a user brings. The other protocols are optional abilities.
+"""
 
 from __future__ import annotations  # so that inspect.signature works without importing torch
 

@@ -1,4 +1,4 @@
-"""Run any sound encoder on arrays."""
+"""Call the sound encoder of any joint space with NumPy arrays, on whichever device its weights are."""
 
 from itertools import chain
 

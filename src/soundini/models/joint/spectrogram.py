@@ -1,4 +1,4 @@
-"""Spectrograms as tensors, and sliding windows of them."""
+"""The inputs of the published sound encoders: spectrograms as tensors, and the window of one around each frame."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -23,7 +23,7 @@ def log_power(power: Tensor) -> Tensor:
 def sliding_windows(spectrogram: Tensor, centres: Tensor, length: int) -> Tensor:
     """Cut windows of ``length`` columns from a spectrogram.
 
-    It is mirrored at its ends. Zero padding would add silence, and moving windows inside would make all windows of a short clip
+    The spectrogram is mirrored at its ends. Zero padding would add silence, and moving windows inside would make all windows of a short clip
     the same.
 
     Shape:
@@ -78,7 +78,7 @@ def decibel_image(power: Tensor, reference_db: float | None = REFERENCE_DB) -> T
     """Convert the mel power of a clip to decibels in [0, 1].
 
     The range is 80 dB. In training, the loudest bin of every clip maps to 1, and the authors' code does the same when editing.
-    But this would undo ``sound.gain``, which with the paper's preset only acts through this picture. So the default reference is
+    But this would undo ``sound.gain``, which with the paper's preset only acts through this spectrogram. So the default reference is
     fixed. It can differ from a clip's loudest bin by 10 dB; :func:`scale_to_reference` removes that difference.
 
     Args:

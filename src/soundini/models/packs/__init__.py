@@ -1,4 +1,4 @@
-"""Packs with their networks loaded."""
+"""Packs with their networks loaded. A *pack* is the set of networks for an edit, and its *prior* is the diffusion model."""
 
 from typing import TYPE_CHECKING, cast
 

@@ -1,4 +1,8 @@
-"""Load the networks of a pack: one of the paper's, or a folder, with its own prior or another."""
+"""Load the networks of a pack, which is one of the paper's or a user's folder.
+
+The *encoders* (the joint space of images and sounds, and optical flow) are loaded first, because measuring needs only them. The
+*prior*, which is the diffusion model, is then added: the pack's own, or another one that the user names.
+"""
 
 from dataclasses import fields, replace
 from pathlib import Path
@@ -38,7 +42,7 @@ from soundini.models.store import (
 )
 from soundini.sound.hearing.ear import embedded_ear
 
-_RAFT_ITERATIONS = 20
+_RAFT_ITERATIONS = 20  # as in the paper
 
 
 def add_prior(
@@ -120,16 +124,16 @@ def load_encoders(
         check_sound_encoder(name, sound_encoder)
         return debug_pack(device)
     folder = find_pack(name)
-    own = {"name": read_config(folder)["name"], "folder": folder, "perceptual_folder": folder}
+    of_folder = {"name": read_config(folder)["name"], "folder": folder, "perceptual_folder": folder}
     if not (folder / JOINT).is_dir():
         clip = _paper_encoders(SMALL_PACK, device, "dis", sound_encoder)
         weights = clip.weight_files() | Pack("", folder).weight_files()
-        return replace(clip, **own, flow=load_flow(flow, folder, device), weights=weights)
+        return replace(clip, **of_folder, flow=load_flow(flow, folder, device), weights=weights)
     from soundini.models.joint.embedded import EmbeddedJointSpace
 
     check_sound_encoder(name, sound_encoder)
     joint = EmbeddedJointSpace.from_folder(folder / JOINT).to(device)
-    return Encoders(**own, joint=joint, flow=load_flow(flow, folder, device))
+    return Encoders(**of_folder, joint=joint, flow=load_flow(flow, folder, device))
 
 
 def _paper_encoders(
@@ -137,9 +141,9 @@ def _paper_encoders(
 ) -> Encoders:
     weights = paper_weights(name, sound=None if sound_encoder == "auto" else sound_encoder)
     clip, sound, *_ = (path for kind, path in weights.items() if kind not in UNETS.values())
-    if own := weights.keys() & OWN_ENCODERS:
-        (sound_encoder,) = own
-        # On a GPU, it has to be there when the free memory is measured.
+    if ours := weights.keys() & OWN_ENCODERS:
+        (sound_encoder,) = ours
+        # On a GPU, CLIP has to be loaded when the free memory is measured.
         lazy = name == SMALL_PACK and torch.device(device).type == "cpu"
         joint = own_space(sound_encoder, ClipTowers.from_folder(clip.parent, lazy=lazy))
     else:

@@ -1,4 +1,7 @@
-"""A model pack: a prior and an encoder, with optical flow."""
+"""A *pack* with its networks loaded: all that sampling needs.
+
+The *joint space* embeds images and sounds so that they can be compared, usually by CLIP. The *prior* is the diffusion model.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace

@@ -1,4 +1,4 @@
-"""Load diffusion models of pixels."""
+"""Load a diffusion model that works on pixels: the slim prior, the paper's U-Net (ADM), or any ``UNet2DModel`` of diffusers."""
 
 from collections.abc import Mapping
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Load the networks of Stable Diffusion. Their classes are fixed here, so a model cannot name code to run."""
+"""Load the networks of Stable Diffusion 1 or 2 as a prior. Their classes are fixed here, so a model cannot name code to run."""
 
 from collections.abc import Callable
 from contextlib import suppress
@@ -32,7 +32,7 @@ from soundini.models.state_files import loading
 
 _STANDARD_LATENTS = {"latent_channels": 4, "scaling_factor": 0.18215, "cell": 8}
 """Of Stable Diffusion 1 and 2, for which the tiny decoder was trained."""
-_WORKING = {"cpu": 3.0, "gpu": 1.0}
+_WORKING_BYTES = {"cpu": 3.0, "gpu": 1.0}
 """Least bytes that sampling takes for each weight, beside the weight itself."""
 _REMEDY = "fetch it again, or check that it is Stable Diffusion 1 or 2 in the folders of diffusers"
 
@@ -49,14 +49,16 @@ def load_stable_diffusion(
     """
     parts = parts_of(folder)
     files = {f"{part}/{file.name}": file for part in parts for file in weights_in(folder / part)}
-    is_widened = device.type == "cpu" and dtype == torch.float32 and variant_in(folder / "unet")
-    kept = torch.float16 if is_widened else dtype
-    _check_memory(folder, parts, kept, device)
+    computes_in_float32 = (
+        device.type == "cpu" and dtype == torch.float32 and variant_in(folder / "unet")
+    )
+    stored_dtype = torch.float16 if computes_in_float32 else dtype
+    _check_memory(folder, parts, stored_dtype, device)
     with loading("a prior", folder, _REMEDY):
         is_tiny = architecture_of(folder / "vae") in DECODERS
-        unet = _network(UNet2DConditionModel, folder / "unet", kept)
-        if is_widened:
-            _widen_on_use(unet)
+        unet = _network(UNet2DConditionModel, folder / "unet", stored_dtype)
+        if computes_in_float32:
+            _convert_on_use(unet)
         vae = _network(AutoencoderTiny if is_tiny else AutoencoderKL, folder / "vae", dtype)
         tiny = None
         if (small := _tiny_decoder(vae)) is not None:
@@ -74,14 +76,14 @@ def load_stable_diffusion(
 
 
 def _check_memory(folder: Path, parts: list[str], dtype: torch.dtype, device: torch.device) -> None:
-    def held(part: str, size: float) -> float:
+    def bytes_of(part: str, size: float) -> float:
         stored = 2 if variant_in(folder / part) else 4
         return sum(file.stat().st_size for file in weights_in(folder / part)) * size / stored
 
-    size = dtype.itemsize + _WORKING["cpu" if device.type == "cpu" else "gpu"]
-    need = held("unet", size) + held("vae", size)
+    size = dtype.itemsize + _WORKING_BYTES["cpu" if device.type == "cpu" else "gpu"]
+    need = bytes_of("unet", size) + bytes_of("vae", size)
     if device.type == "cpu":
-        need += held("safety_checker", 4)
+        need += bytes_of("safety_checker", 4)
     if need > (free := free_bytes(device)):
         raise ModelError(
             "this prior needs at least {need:.1f} GB on {device}, where {free:.1f} GB are free; close other programs, "
@@ -112,16 +114,16 @@ def _network(kind: Any, folder: Path, dtype: torch.dtype = torch.float32) -> Any
     return network.eval().requires_grad_(False)
 
 
-class _Widened(nn.Module):
+class _ToFloat32(nn.Module):
     def forward(self, weight: Tensor) -> Tensor:
         return weight.float()
 
 
-def _widen_on_use(network: nn.Module) -> None:
+def _convert_on_use(network: nn.Module) -> None:
     """Compute in float32 with weights that stay in float16. Unlike diffusers' layerwise casting, this allows a gradient."""
     for module in list(network.modules()):
         for name in dict(module.named_parameters(recurse=False)):
-            register_parametrization(module, name, _Widened(), unsafe=True)
+            register_parametrization(module, name, _ToFloat32(), unsafe=True)
 
 
 def _tiny_decoder(vae: Any) -> Path | None:
@@ -156,9 +158,9 @@ def _safety_checker(folder: Path) -> Callable[[Tensor], bool]:
     )
 
     def is_unsafe(frames: Tensor) -> bool:
-        pictures = ((frames.clamp(-1, 1) + 1) * 127.5).round().byte().cpu()
+        images = ((frames.clamp(-1, 1) + 1) * 127.5).round().byte().cpu()
         with quiet_loading():
-            pixels = prepare(list(pictures), return_tensors="pt").pixel_values
-            return any(checker(pixels, pictures)[1])
+            pixels = prepare(list(images), return_tensors="pt").pixel_values
+            return any(checker(pixels, images)[1])
 
     return is_unsafe

@@ -1,92 +1,27 @@
-"""The U-Net of guided-diffusion (ADM) as a diffusers ``UNet2DModel``. See docs/decisions.md."""
+"""The paper's prior: the U-Net of OpenAI's guided-diffusion (ADM), built as a ``UNet2DModel`` of diffusers."""
 
-import importlib
 import json
-import sys
-import threading
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
-from importlib import metadata
-from importlib.machinery import ModuleSpec
-from importlib.util import module_from_spec
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
+
+from safetensors.torch import load_file
 
 from soundini.models.state_files import without_weights
 
 if TYPE_CHECKING:
     from diffusers import UNet2DModel
 
-_UNET_MODULE = "diffusers.models.unets.unet_2d"
-_SLOW_PACKAGES = ("diffusers.models.transformers", "diffusers.models.unets")
-"""Packages whose ``__init__`` imports all networks of diffusers, and with them scipy and torchvision."""
-_OPTIONAL_MODULE = "torch._dynamo"
-"""Module that diffusers does not need. ``torch.compile`` imports it itself."""
-_import_lock = threading.Lock()
 WEIGHTS_FILE = "diffusion_pytorch_model.safetensors"
 TIMESTEP_KEY = "timestep_channels"
+"""Our addition to a ``config.json``: the length of the sinusoidal timestep embedding, which diffusers cannot configure."""
 
 
 def unet_class() -> type[UNet2DModel]:
-    """Import ``diffusers.UNet2DModel`` quickly.
-
-    This takes one second of CPU time instead of six. ``from diffusers import UNet2DModel`` returns the same class, whether it
-    runs before or after. It is also the fallback if the files of diffusers are arranged in an unexpected way.
-    """
-    with _import_lock:
-        if _UNET_MODULE not in sys.modules:
-            with suppress(ImportError):
-                _import_unet()
+    """Import ``UNet2DModel``. That takes seconds, and the default edit does not need it."""
     from diffusers import UNet2DModel
 
     return UNet2DModel
-
-
-def _import_unet() -> None:
-    with _blocked_import(_OPTIONAL_MODULE), _no_package_listing():
-        models = importlib.import_module("diffusers.models")
-        with _empty_packages(Path(models.__path__[0])):
-            importlib.import_module(_UNET_MODULE)
-
-
-@contextmanager
-def _blocked_import(name: str) -> Iterator[None]:
-    """Make the import of a module fail, unless it is already imported."""
-    blocked = name not in sys.modules
-    if blocked:
-        sys.modules[name] = None  # type: ignore[assignment]
-    try:
-        yield
-    finally:
-        if blocked:
-            sys.modules.pop(name, None)
-
-
-@contextmanager
-def _no_package_listing() -> Iterator[None]:
-    """Keep diffusers from listing all installed files, which takes 2 s."""
-    listing = metadata.packages_distributions
-    metadata.packages_distributions = lambda: {}
-    try:
-        yield
-    finally:
-        metadata.packages_distributions = listing
-
-
-@contextmanager
-def _empty_packages(models: Path) -> Iterator[None]:
-    """Replace slow packages by empty ones, from which single modules can be imported."""
-    replaced = [name for name in _SLOW_PACKAGES if name not in sys.modules]
-    for name in replaced:
-        spec = ModuleSpec(name, None, is_package=True)
-        spec.submodule_search_locations = [str(models / name.rpartition(".")[2])]
-        sys.modules[name] = module_from_spec(spec)
-    try:
-        yield
-    finally:
-        for name in replaced:
-            sys.modules.pop(name, None)
 
 
 @dataclass(frozen=True)
@@ -183,8 +118,6 @@ def load_unet(folder: Path) -> UNet2DModel:
     Raises:
         ValueError: the configuration describes a larger network than the weights.
     """
-    from safetensors.torch import load_file
-
     settings = json.loads((folder / "config.json").read_text("utf-8"))
     with without_weights():
         unet = build_unet(settings)

@@ -1,4 +1,7 @@
-"""Pixel-space U-Nets as priors."""
+"""Wrap a U-Net that works on pixels as a *prior*, the diffusion model that the sampling loop calls.
+
+The wrapper handles what differs between networks: precision, memory layout, class labels, conditions and extra inputs.
+"""
 
 from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext

@@ -1,4 +1,7 @@
-"""The slim prior: a small, unconditional U-Net that corrects the best linear denoiser of photographs."""
+"""The slim prior, which is the diffusion model of the default edit.
+
+It is a small, unconditional U-Net that corrects a Wiener filter, the best linear denoiser of photographs.
+"""
 
 import math
 from collections.abc import Sequence
@@ -21,16 +24,18 @@ _GAIN = 4.0
 _COLOURS = ((1.0, 1.0, 1.0), (1.0, 0.0, -1.0), (1.0, -2.0, 1.0))
 """Brightness and two opponent colours, which hardly correlate in photographs."""
 _POWER_LAWS = ((5e-3, 2.2), (5e-5, 2.8), (1.2e-5, 2.8))
-"""For each of them, a and b of its variance a / f^b at f cycles per pixel."""
-_LOWEST_FREQUENCY = 0.003
+"""For each of these colours, a and b of its variance a / f^b in photographs, at f cycles per pixel."""
+_LOWEST_FREQUENCY = 0.003  # cycles per pixel
 
 
 class SlimOutput(NamedTuple):
+    """The output of the network, in the form that a U-Net of diffusers returns."""
+
     sample: Tensor
 
 
 class _Block(nn.Module):
-    """A residual block that also sees the mean of its input, so that colours agree across a picture."""
+    """A residual block that also sees the mean of its input, so that colours agree across an image."""
 
     def __init__(self, width: int) -> None:
         super().__init__()
@@ -71,21 +76,21 @@ class _Level(nn.Module):
 
 
 class SlimUNet(nn.Module):
-    """A U-Net without normalisation or attention, whose finest level has half the picture's resolution.
+    """A U-Net without normalisation or attention, whose finest level has half the image's resolution.
 
     Args:
         widths: channels of each level, the finest first.
         depths: blocks of each level on the way down, and again on the way up.
 
     Shape:
-        ``[B, 6, H, W]`` and timesteps ``[B]`` -> ``[B, 3, H, W]``.
+        ``[B, channels, H, W]`` and timesteps ``[B]`` -> ``[B, 3, H, W]``.
     """
 
-    def __init__(self, widths: Sequence[int], depths: Sequence[int]) -> None:
+    def __init__(self, widths: Sequence[int], depths: Sequence[int], channels: int = 6) -> None:
         super().__init__()
         self.stride = 2 ** len(widths)
         self.time = nn.Linear(2 * _OCTAVES, _TIME_DIM)
-        self.conv_in = nn.Conv2d(6, widths[0], 4, stride=2, padding=1)
+        self.conv_in = nn.Conv2d(channels, widths[0], 4, stride=2, padding=1)
         self.levels = _Level(widths, depths)
         self.conv_out = nn.Conv2d(widths[0], 12, 3, padding=1)
         for parameter in self.conv_out.parameters():
@@ -101,8 +106,8 @@ class SlimUNet(nn.Module):
 class SlimDenoiser(UNetDenoiser):
     """Predicts v on the cosine schedule, by a Wiener filter and the network's correction of it.
 
-    This is the preconditioning of Karras et al. (arXiv 2206.00364), for each frequency apart. It stays in float32, whatever
-    the precision of the network.
+    This is the preconditioning of Karras et al. (arXiv 2206.00364), for each frequency apart. The filter stays in float32,
+    whatever the precision of the network.
     """
 
     def __init__(self, unet: SlimUNet, autocast: torch.dtype | None = None) -> None:
@@ -124,7 +129,7 @@ class SlimDenoiser(UNetDenoiser):
         abar = self.schedule.alphas_cumprod[t.cpu() if isinstance(t, Tensor) else t]
         signal, noise = (send(v.float().view(-1, 1, 1, 1), x.device) for v in (abar, 1 - abar))
         basis = _basis(x.shape[2], x.shape[3], x.device)
-        spectrum = basis.to_spectrum(_mix(basis.colours, x))
+        spectrum = basis.to_spectrum(_mix_colours(basis.colours, x))
         variance = signal * basis.power + noise
         gain = basis.power / variance
         linear = basis.to_pixels(signal.sqrt() * gain * spectrum)
@@ -134,7 +139,7 @@ class SlimDenoiser(UNetDenoiser):
         correction = super().output(torch.cat([0.2 * linear, 2 * whitened], 1), t)
         uncertainty = (noise * gain).sqrt()
         clean = linear + basis.to_pixels(0.3 * uncertainty * basis.to_spectrum(correction))
-        return (signal.sqrt() * x - _mix(basis.colours.T, clean)) / noise.sqrt()
+        return (signal.sqrt() * x - _mix_colours(basis.colours.T, clean)) / noise.sqrt()
 
 
 class _Basis(NamedTuple):
@@ -167,5 +172,5 @@ def _dct(length: int) -> Tensor:
     return F.normalize(torch.cos(math.pi / length * index[:, None] * (index + 0.5))).float()
 
 
-def _mix(matrix: Tensor, pictures: Tensor) -> Tensor:
-    return (matrix @ pictures.flatten(2)).view(pictures.shape)
+def _mix_colours(matrix: Tensor, images: Tensor) -> Tensor:
+    return (matrix @ images.flatten(2)).view(images.shape)

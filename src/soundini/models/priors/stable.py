@@ -1,4 +1,7 @@
-"""Stable Diffusion 1 and 2 as a prior: plain, inpainting or distilled. It has only run with random weights."""
+"""Stable Diffusion 1 and 2 as a *prior*, the diffusion model that the sampling loop calls: plain, inpainting or distilled.
+
+The loop then runs on latents. This has only run with random weights.
+"""
 
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
@@ -15,7 +18,7 @@ from soundini.models.advice import DISTILLED_STEPS, INPAINTING_CHANNELS, is_dist
 from soundini.models.priors.denoiser import GradientScaler
 
 PROMPT = "a photo of {}"
-_KEPT_PROMPTS = 256
+_CACHED_PROMPTS = 256
 
 
 class StableDiffusionPrior(Prior):
@@ -24,7 +27,7 @@ class StableDiffusionPrior(Prior):
     Args:
         scheduler: its configuration.
         embed_prompts: texts -> the text encoder's states, ``[len(texts), tokens, D]``.
-        tiny: an ``AutoencoderTiny`` for the same latents, through which the losses look, or None.
+        tiny: an ``AutoencoderTiny`` for the same latents, which decodes them for the losses, or None.
         is_unsafe: the pipeline's safety checker for frames in [-1, 1], or None if it has none.
     """
 
@@ -65,7 +68,7 @@ class StableDiffusionPrior(Prior):
             self._is_compiled = True
 
     def timesteps(self, steps: int, start: int, last: int = 0) -> list[int]:
-        """Take the end of its scheduler's timesteps, as diffusers does to start from a picture.
+        """Take the end of its scheduler's timesteps, as diffusers does to start from an image.
 
         In up to four steps, a distilled model visits only its own four, from the one nearest to ``start``.
         """
@@ -75,16 +78,18 @@ class StableDiffusionPrior(Prior):
         whole = self.schedule.num_timesteps
         if steps <= DISTILLED_STEPS and is_distilled(self.unet.config, config):
             scheduler.set_timesteps(DISTILLED_STEPS)
-            own = scheduler.timesteps.tolist()[-max(1, round(DISTILLED_STEPS * start / whole)) :]
-            count = min(steps, len(own))
-            return sorted(own[round(i * len(own) / count)] for i in range(count))
+            trained = scheduler.timesteps.tolist()[
+                -max(1, round(DISTILLED_STEPS * start / whole)) :
+            ]
+            count = min(steps, len(trained))
+            return sorted(trained[round(i * len(trained) / count)] for i in range(count))
         most = scheduler.config.original_inference_steps if is_lcm else whole - 1
         scheduler.set_timesteps(min(round(steps * whole / start), most))
         return sorted(scheduler.timesteps.tolist())[:steps]
 
     def read(self, phrases: Sequence[Phrases]) -> Tensor:
         """Mix the embeddings of each frame's prompts by their shares. A frame without any gets the empty prompt."""
-        if len(self._prompts) > _KEPT_PROMPTS:
+        if len(self._prompts) > _CACHED_PROMPTS:
             self._prompts.clear()
         if new := sorted({text for shares in phrases for text in shares} - self._prompts.keys()):
             embeds = self._embed_prompts([PROMPT.format(text) for text in new])

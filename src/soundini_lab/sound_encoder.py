@@ -306,8 +306,8 @@ def make_encoder(
 def prepare(encoder: SwinSoundEncoder) -> SwinSoundEncoder:
     """Unfreeze an encoder for training, and reset its scales.
 
-    The encoder stays in evaluation mode. A Swin has no batch statistics, and timm's stochastic depth uses the global random state, with
-    which resumed and distributed runs would give other results.
+    The encoder stays in evaluation mode. A Swin has no batch statistics, and timm's stochastic depth uses the global random
+    state, with which resumed and distributed runs would give other results.
     """
     with torch.no_grad():
         encoder.logit_scale_ai.fill_(INITIAL_SCALE)

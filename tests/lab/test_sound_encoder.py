@@ -17,6 +17,8 @@ from soundini.errors import ConfigError
 from soundini.main import main
 from soundini.models.checkpoints.files import write_safetensors
 from soundini.models.joint.paper import SwinSoundEncoder
+from soundini.models.packs.networks import load_encoders
+from soundini.models.state_files import seeded
 from soundini_lab.loop import Workers
 from soundini_lab.recipes import SoundEncoderRecipe, load_train_recipe
 from soundini_lab.sound_encoder import (

@@ -23,8 +23,8 @@ def log_power(power: Tensor) -> Tensor:
 def sliding_windows(spectrogram: Tensor, centres: Tensor, length: int) -> Tensor:
     """Cut windows of ``length`` columns from a spectrogram.
 
-    The spectrogram is mirrored at its ends. Zero padding would add silence, and moving windows inside would make all windows of a short clip
-    the same.
+    The spectrogram is mirrored at its ends. Zero padding would add silence, and moving windows inside would make all windows of
+    a short clip the same.
 
     Shape:
         ``spectrogram``: ``[M, L]``; ``centres``: ``[T]``, in columns; returns ``[T, M, length]``.
@@ -78,8 +78,8 @@ def decibel_image(power: Tensor, reference_db: float | None = REFERENCE_DB) -> T
     """Convert the mel power of a clip to decibels in [0, 1].
 
     The range is 80 dB. In training, the loudest bin of every clip maps to 1, and the authors' code does the same when editing.
-    But this would undo ``sound.gain``, which with the paper's preset only acts through this spectrogram. So the default reference is
-    fixed. It can differ from a clip's loudest bin by 10 dB; :func:`scale_to_reference` removes that difference.
+    But this would undo ``sound.gain``, which with the paper's preset only acts through this spectrogram. So the default is a
+    fixed reference. It can differ from a clip's loudest bin by 10 dB; :func:`scale_to_reference` removes that gap.
 
     Args:
         reference_db: level that maps to 1. Louder bins are clipped. None for the clip's loudest bin, as in training.

@@ -46,7 +46,7 @@ def debug_pack(device: torch.device | str = "cpu") -> ModelPack:
         head = SoundHead(len(DEBUG_CLASSES), network.width)
         directions = torch.linalg.qr(torch.randn(_EMBEDDING_LENGTH, len(DEBUG_CLASSES))).Q.T
     _respond_to_loudness(network, head)
-    prototypes = dict(zip(DEBUG_CLASSES, directions, strict=True))
+    prototypes = dict[str, torch.Tensor](zip(DEBUG_CLASSES, directions, strict=True))
     joint = EmbeddedJointSpace(image_tower, network, head, prototypes=prototypes, image_size=32)
     schedule = NoiseSchedule.cosine()
     prior = UNetDenoiser(unet, schedule, prediction_type="v_prediction", stride=unet.stride)

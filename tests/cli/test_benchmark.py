@@ -1,3 +1,4 @@
+import html
 import json
 import re
 import shutil
@@ -8,7 +9,6 @@ import media_factory as make
 from small_judge import SmallClip, measure_with_small_networks
 from soundini.errors import ModelError
 from soundini.main import main
-from soundini.models.perceptual import imagenet_classifier
 
 from .conftest import BOX, SUITE, assert_refused, rows, write_suite
 
@@ -42,8 +42,7 @@ def done(finished, folder):
 
 def test_every_clip_is_edited_by_every_variant_and_reported_in_one_file(benchmark, done):
     folder = done
-    page = folder / "docs" / "page.md"
-    code, printed, err = benchmark("--page", page)
+    code, printed, err = benchmark()
     assert (code, err) == (0, "")
     assert "report.html" in printed
     found = rows(folder)
@@ -54,7 +53,7 @@ def test_every_clip_is_edited_by_every_variant_and_reported_in_one_file(benchmar
     report = (folder / "run" / "report.html").read_text()
     assert report.count("<video") == 4
     assert not re.search(r'(src|href)="(?!data:|#)', report), "the report needs no other file"
-    text = page.read_text()
+    text = html.unescape(report)
     for words in (
         "judge's probability",
         "moves on its own",
@@ -63,8 +62,6 @@ def test_every_clip_is_edited_by_every_variant_and_reported_in_one_file(benchmar
     ):
         assert words in text
     assert "LPIPS" not in text, "its weights are not installed"
-    pictures = [p.name for p in (folder / "docs" / "images" / "benchmark").iterdir()]
-    assert pictures == ["page-two-fire.png"], "only clips that may be shown"
 
 
 def test_finished_jobs_are_not_repeated(benchmark, done):
@@ -124,8 +121,8 @@ def test_seams_are_reported_for_edits_with_several_windows(benchmark, folder):
     one = "one: [sampling.steps=2, region.size=32, window.frames=14]"
     many = one.replace("one", "many").replace("14", "4")
     (folder / "suite.yaml").write_text(f"{suite}variants: {{{many}, {one}}}\n")
-    page = folder / "page.md"
-    assert benchmark("--page", page)[0] == 0
+    page = folder / "run" / "report.html"
+    assert benchmark()[0] == 0
     found = {row["variant"]: row for row in rows(folder)}
     (record,) = (folder / "run").glob("*-many-*/edited.recipe.json")
     seams = json.loads(record.read_text())["seams"]
@@ -133,11 +130,11 @@ def test_seams_are_reported_for_edits_with_several_windows(benchmark, folder):
     assert float(found["many"]["seam_border"]) == seams["border"]
     assert found["one"]["seam"] == found["one"]["seam_elsewhere"] == ""
     text = page.read_text()
-    assert f"| seam | {seams['ratio']:.2f} | none |" in text
+    assert f"<td>{seams['ratio']:.2f}</td>" in text
     assert ">seam</th>" in (folder / "run" / "report.html").read_text()
     (folder / "suite.yaml").write_text(f"{suite}variants: {{{one}}}\n")
-    assert benchmark("--page", page)[0] == 0
-    assert "| seam" not in page.read_text()
+    assert benchmark()[0] == 0
+    assert ">seam</th>" not in page.read_text()
 
 
 def test_incomplete_and_damaged_figures_are_made_again(benchmark, done):
@@ -181,22 +178,6 @@ def test_files_can_be_in_another_folder(run, done, tmp_path):
     suite = ("benchmark", away / "suite.yaml", "--run", done / "run", "--models", "debug")
     assert_refused(run(*suite), "--data")
     assert run(*suite, "--data", done)[0] == 0
-
-
-def test_edits_can_be_compared_with_photographs(benchmark, done, tmp_path, monkeypatch):
-    measure_with_small_networks(monkeypatch, classifier=imagenet_classifier)
-    data, page = tmp_path / "data", tmp_path / "page.md"
-    data.mkdir()
-    make.write_pictures(data, {"fire": (1.0, 0.5, 0.2), "sea": (0.2, 0.4, 1.0)}, 60)
-    assert benchmark("--photographs", data, "--page", page)[0] == 0
-    lines = page.read_text().splitlines()
-    assert re.search(r"\| pictures, photographs \| 10, \d+ \|", page.read_text())
-    start = lines.index("|  | fire |")
-    found = [line.split(" | ") for line in lines[start + 2 : start + 5]]
-    assert {name.strip("| ") for name, _ in found} == {"source", "ours", "blended"}
-    assert len({value for _, value in found}) == 3
-    make.write_pictures(data, {"sea": (0.2, 0.4, 1.0)}, 60)
-    assert_refused(benchmark("--photographs", data), "held-out pictures of fire")
 
 
 def side_of(pair, variant):

@@ -23,16 +23,14 @@ def test_a_sweep_and_a_changing_sound_are_measured(benchmark, folder):
     suite += "variants: {ours: [sampling.steps=2, region.size=32, guidance.lambda_background=1]}\n"
     suite += "sweep: {setting: guidance.lambda_flow, values: [0, 7000]}\nframes: 5\n"
     (folder / "suite.yaml").write_text(suite)
-    page = folder / "page.md"
-    assert benchmark("--page", page)[0] == 0
+    page = folder / "run" / "report.html"
+    assert benchmark()[0] == 0
     found = rows(folder)
     assert [r["variant"] for r in found] == ["ours", "lambda_flow-0"]
     assert all(-1 <= float(r["follows_turn"]) <= 1 for r in found)
     assert len({r["motion"] for r in found}) == 2
     text = page.read_text()
     assert "follows the turn" in text
-    assert "![page-sweep](images/benchmark/page-sweep.png)" in text
-    assert (folder / "images" / "benchmark" / "page-sweep.png").stat().st_size > 5000
     assert "Coherence against motion" in (folder / "run" / "report.html").read_text()
     (sound,) = {p.read_bytes() for p in (folder / "run").glob("*/turning.wav")}
     assert len(sound) > 2 * 5 * 44100 * 2
@@ -63,10 +61,10 @@ def test_fvd_is_measured_with_weights_of_i3d(benchmark, folder, monkeypatch):
     suite = SUITE.split("variants:")[0] + "variants: {ours: [sampling.steps=2, region.size=32]}\n"
     (folder / "suite.yaml").write_text(f"{suite}frames: 9\n")
     assert_refused(benchmark("--i3d", folder / "noise.wav"), "noise.wav")
-    page = folder / "page.md"
-    assert benchmark(*weights, "--page", page)[0] == 0
+    page = folder / "run" / "report.html"
+    assert benchmark(*weights)[0] == 0
     text = page.read_text()
-    assert re.search(r"\| ours \| \d+\.\d \| 2 \| 2 \|", text.split("(FVD)")[1])
+    assert re.search(r"ours</th><td>\d+\.\d</td><td>2</td><td>2</td>", text.split("(FVD)")[1])
 
 
 @pytest.mark.parametrize(
@@ -83,7 +81,6 @@ def test_fvd_is_measured_with_weights_of_i3d(benchmark, folder, monkeypatch):
         ("sampling.steps=3", "sampling.stepz=3", "variant ours: unknown setting sampling.stepz"),
         ("frames: 5", "frames: 0", "frames"),
         ("ours:", "../ours:", "use only letters"),
-        ("shown: [two]", "shown: [three]", "unknown clip three"),
         ("clip: two.mp4", "clip: one.mp4", "two clips are called one"),
         ("clips:", "clipz:", "clipz"),
         ("clips:", "clips: [", "cannot read"),
@@ -95,9 +92,8 @@ def test_a_wrong_suite_is_refused_before_any_work(benchmark, folder, old, new, w
     assert not (folder / "run").exists()
 
 
-def test_a_missing_suite_and_a_page_of_another_kind_are_refused(benchmark, folder):
+def test_a_missing_suite_is_refused(benchmark, folder):
     assert_refused(benchmark(suite="none.yaml"), "none.yaml")
-    assert_refused(benchmark("--page", folder / "page.html"), "ends in .md")
 
 
 def test_evaluations_of_a_shared_picture_are_split_among_the_frames(benchmark, folder):

@@ -15,7 +15,7 @@ from soundini.config.presets import override
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.editing.jobs.job import Job
 from soundini.editing.request.edit import EditRequest, MaskRequest, preset_for
-from soundini.models.packs.debug import debug_pack
+from tiny_unet import tiny_unet
 
 SIZE = (32, 48)
 QUICK = ("sampling.steps=2", "region.size=32", "window.frames=4", "sound.envelope=off")
@@ -87,8 +87,7 @@ def _write_weights(folder):
 
 
 def _write_pack(folder):
-    pack = debug_pack()
-    pack.denoiser.unet.save_pretrained(folder / "unet")
+    tiny_unet().save_pretrained(folder / "unet")
     (folder / "scheduler").mkdir()
     (folder / "scheduler" / "scheduler_config.json").write_text(
         json.dumps({"num_train_timesteps": 1000, "beta_schedule": "squaredcos_cap_v2"})

@@ -9,6 +9,7 @@ from soundini.method.schedule import NoiseSchedule
 from soundini.models.checkpoints.files import read_checkpoint
 from soundini.models.config import read_config
 from soundini.models.packs.priors import load_denoiser
+from tiny_unet import tiny_unet
 
 
 @pytest.mark.parametrize("content", ["[]", '{"name": 1}', "[" * 100_000, "null"])
@@ -26,8 +27,8 @@ def test_packs_that_describe_none_are_refused(tmp_path, content):
         {"block_out_channels": [2**14] * 2},
     ],
 )
-def test_networks_larger_than_their_weights_are_not_built(tmp_path, debug, changes):
-    debug.denoiser.unet.save_pretrained(tmp_path / "unet")
+def test_networks_larger_than_their_weights_are_not_built(tmp_path, changes):
+    tiny_unet().save_pretrained(tmp_path / "unet")
     (tmp_path / "scheduler_config.json").write_text('{"beta_schedule": "linear"}')
     config = tmp_path / "unet" / "config.json"
     config.write_text(json.dumps(json.loads(config.read_text()) | changes))

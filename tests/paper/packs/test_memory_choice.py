@@ -8,13 +8,13 @@ from soundini.base import memory
 from soundini.base.memory import free_bytes
 from soundini.config.recipe import ComputeConfig
 from soundini.models.arithmetic import pick_dtype
-from soundini.models.priors.adm import unet_class
 from soundini.models.priors.denoiser import UNetDenoiser
 from soundini.sampling import cost
 from soundini.sampling.cost import forecast, ways_to_compute
 from soundini.sampling.packs import load_pack
 from soundini.sampling.pipeline.config import PipelineConfig
 from soundini.sampling.pipeline.footprint import Footprint, footprint, network_bytes
+from tiny_unet import tiny_unet
 
 pytestmark = pytest.mark.long
 
@@ -94,10 +94,9 @@ def test_a_labelled_network_is_counted_too(packs):
 
 
 def test_a_network_that_sees_the_source_is_counted_too(debug):
-    with torch.random.fork_rng(devices=[]):
-        unet = unet_class().from_config({**debug.denoiser.unet.config, "in_channels": 4 * 7})
-    prior = UNetDenoiser(unet, debug.denoiser.schedule, unshuffle=2, sees_source=True)
-    seeing, plain = (network_bytes(x, SIZE, recompute=False)[0] for x in (prior, debug.denoiser))
+    prior = UNetDenoiser(tiny_unet(4 * 7), debug.denoiser.schedule, unshuffle=2, sees_source=True)
+    blind = UNetDenoiser(tiny_unet(), debug.denoiser.schedule, unshuffle=2)
+    seeing, plain = (network_bytes(x, SIZE, recompute=False)[0] for x in (prior, blind))
     assert seeing > plain > 0
 
 

@@ -9,6 +9,7 @@ from paper_factory import loop_of, paper_recipe, random_frames
 from soundini.models.packs.debug import debug_pack
 from soundini.models.priors.denoiser import ConditionEmbedding, UNetDenoiser
 from soundini.sampling.pipeline.memory import BatchedPrior
+from tiny_unet import tiny_unet
 
 FRAMES = random_frames(4, 16)
 CONDITIONS = torch.randn(4, 8, generator=torch.Generator().manual_seed(2))
@@ -16,12 +17,12 @@ CONDITIONS = torch.randn(4, 8, generator=torch.Generator().manual_seed(2))
 
 def conditional(dim):
     """Return the tiny random network, with a random embedding of conditions of some length."""
-    plain = debug_pack().denoiser
-    condition = ConditionEmbedding(dim, plain.unet.time_embedding.linear_2.out_features)
+    unet, schedule = tiny_unet(), debug_pack().denoiser.schedule
+    condition = ConditionEmbedding(dim, unet.time_embedding.linear_2.out_features)
     random = torch.Generator().manual_seed(0)
     torch.nn.init.normal_(condition.outer.weight, std=0.2, generator=random)
     options = {"prediction_type": "v_prediction", "unshuffle": 2, "stride": 4}
-    return UNetDenoiser(plain.unet, plain.schedule, condition=condition, **options)
+    return UNetDenoiser(unet, schedule, condition=condition, **options)
 
 
 @pytest.fixture(scope="module")

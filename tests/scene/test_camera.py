@@ -8,7 +8,7 @@ import media_factory as make
 from cue_factory import cues_of, path_of, turned
 from soundini.scene.camera import _cuts, _Step
 from soundini.scene.matching import Match, Motion
-from soundini.scene.picture import WHOLE, has_bars, picture_edges, within
+from soundini.scene.picture import WHOLE, find_image_edges, has_bars, within
 from thinning import crossed
 
 HEIGHT, WIDTH = SIZE = 108, 192
@@ -167,21 +167,23 @@ def test_subtitles_leave_the_bars_where_they_are(rows, color, bars, changes):
     (top, _), (left, _) = bars
     frame = np.pad(cv2.resize(SCENE, (384 - 2 * left, 216 - 2 * top)), (*bars, (0, 0)))
     frames = [subtitled(frame.copy(), line, rows, color) for line in LINES[: 1 + changes]]
-    assert within(picture_edges(frames), frame.shape) == np.s_[top : 216 - top, left : 384 - left]
+    assert (
+        within(find_image_edges(frames), frame.shape) == np.s_[top : 216 - top, left : 384 - left]
+    )
 
 
 def test_a_logo_and_a_column_of_writing_are_part_of_a_pillar():
     frame = np.pad(cv2.resize(SCENE, (288, 216)), ((0, 0), (48, 48), (0, 0)))
     cv2.circle(frame, (360, 24), 16, (230, 30, 30), -1)
     frame = subtitled(frame, "HD", range(14, 216, 14), (255, 255, 255))
-    assert within(picture_edges([frame]), frame.shape) == np.s_[0:216, 48:336]
+    assert within(find_image_edges([frame]), frame.shape) == np.s_[0:216, 48:336]
 
 
 def test_a_thing_before_an_even_wall_has_no_bars():
     frame = SCENE // 16 + np.uint8((60, 140, 50))
     cv2.circle(frame, (30, 40), 12, (230, 40, 40), -1)
     cv2.rectangle(frame, (100, 40), (140, 90), (40, 40, 230), -1)
-    assert picture_edges([frame]) == WHOLE
+    assert find_image_edges([frame]) == WHOLE
 
 
 def test_a_dark_shot_has_bars_despite_subtitles():
@@ -191,9 +193,9 @@ def test_a_dark_shot_has_bars_despite_subtitles():
     assert not has_bars(frame, (0, 0.125, 1, 0.875))
 
 
-def test_a_shot_gives_as_many_glimpses_as_are_asked_for():
+def test_a_shot_gives_as_many_images_as_are_asked_for():
     (shot,) = path_of([SCENE] * 33).shots
-    found = [list(shot.glimpses(most)) for most in (2, 4, 9)]
+    found = [list(shot.sample_images(most)) for most in (2, 4, 9)]
     assert found == [[0, 16], [0, 8, 16, 24], [0, 8, 16, 24, 32]]
 
 

@@ -7,7 +7,7 @@ import pytest
 import media_factory as make
 from cue_factory import path_of
 from soundini import SoundEditor
-from soundini.scene.footage import Slate, _unspoilt
+from soundini.scene.footage import Slate, _clear_frames
 
 SIZE = 108, 192
 
@@ -58,7 +58,7 @@ def test_figures_are_looked_for_in_the_nearest_frames_that_are_not_mixed():
         for index, shot in enumerate(path_of(frames).shots)
         for frame, is_hidden in enumerate(shot.is_hidden)
     ]
-    looked_at = list(_unspoilt(zip(slates, frames, strict=True)))
+    looked_at = list(_clear_frames(zip(slates, frames, strict=True)))
     assert np.array_equal(looked_at, [frames[0]] * 13 + [frames[-1]] * 13)
 
 

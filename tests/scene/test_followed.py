@@ -10,7 +10,8 @@ import pytest
 from cue_factory import footage
 from soundini.scene.figures import FigureTracker
 from soundini.scene.layers import Layers
-from soundini.scene.objects.followed import Lifts, _as_things, _find_gaps, _with_exact, things_of
+from soundini.scene.objects.followed import _as_things, _open_gaps, _with_exact, things_of
+from soundini.scene.objects.jumps import JumpHeights
 from soundini.scene.objects.prompts import standing_things
 from soundini.scene.parts import PARTS
 
@@ -83,7 +84,7 @@ def test_a_hole_under_an_arm_opens_if_it_looks_like_the_ground():
     parts[PARTS.index("ground")] = 1 - alpha
     picture[body], picture[gap] = (200, 70, 60), picture[0, 0]
     alpha[gap] = alpha[patch] = 0
-    mattes = _with_exact(parts, [alpha], None, 1, _find_gaps(parts, [alpha], picture))
+    mattes = _with_exact(_open_gaps(parts, [alpha], picture), [alpha], None, is_portrait=True)
     layers = mattes.layers(picture / np.float32(255))
     assert layers.ground[gap][2:-2, 2:-2].min() > 0.9
     assert layers.front[patch][2:-2, 2:-2].min() > 0.9
@@ -120,7 +121,7 @@ def test_a_figure_is_in_the_air_during_a_jump_and_not_while_it_walks_nearer():
     def lifts(feet):
         film = footage(len(feet))
         (shot,) = film.camera.shots
-        found = Lifts(film, shot, lambda n: feet[n] - np.indices((100, 4), np.float32)[0])
+        found = JumpHeights(film, shot, lambda n: feet[n] - np.indices((100, 4), np.float32)[0])
         return np.array([*map(found.at, range(len(feet)))])
 
     assert lifts([*[80] * 16, 70, 60, 70, *[80] * 16])[15:20] == pytest.approx(

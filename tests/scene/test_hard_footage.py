@@ -11,12 +11,12 @@ from soundini.rendering.compositing.stream import Frame
 from soundini.rendering.drawing.flash_guard import FlashGuard
 from soundini.rendering.materials.body import Body, Follower
 from soundini.rendering.placement.wading import bare_feet
+from soundini.scene.exposure import brighten
 from soundini.scene.footage import Seen
 from soundini.scene.legs import open_gaps
 from soundini.scene.mattes import Mattes, matte_source
 from soundini.scene.parser import SceneParser
 from soundini.scene.parts import PARTS
-from soundini.scene.picture import brighten
 
 SCENE = make.texture(108, 192, 1)
 

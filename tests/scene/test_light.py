@@ -5,11 +5,12 @@ import numpy as np
 import pytest
 
 from lawn import PERSON, parse_by_colour, view
+from soundini.scene.exposure import brighten
 from soundini.scene.footage import Slate, seen_along
 from soundini.scene.mattes import READ_AHEAD, matte_source
 from soundini.scene.parser import SceneParser
 from soundini.scene.parts import PARTS
-from soundini.scene.picture import brighten, fades
+from soundini.scene.picture import measure_fades
 from soundini.scene.stage import Stage
 
 PATCH = np.s_[45:65, 70:110]
@@ -47,8 +48,8 @@ def test_a_fade_leaves_no_hole_in_the_ground(shown, veil):
 def test_a_moving_scene_fades_from_white_but_a_tilt_from_the_sky_does_not():
     scenes = np.random.default_rng(0).uniform(20, 220, (len(RISE), 2000))
     shown = np.array(RISE)[:, None]
-    assert fades(255 + shown * (scenes - 255))[:, 0] == pytest.approx(RISE, abs=0.05)
-    assert fades(np.where(np.linspace(0, 1, 2000) < shown**3, scenes, 255))[:, 0].min() == 1
+    assert measure_fades(255 + shown * (scenes - 255))[:, 0] == pytest.approx(RISE, abs=0.05)
+    assert measure_fades(np.where(np.linspace(0, 1, 2000) < shown**3, scenes, 255))[:, 0].min() == 1
 
 
 def test_a_long_fade_is_not_held_in_memory():

@@ -1,4 +1,4 @@
-"""The layout of the published weights of DINOv2-small."""
+"""Name the weights of DINOv2-small, the backbone of the large scene parser, as its published file does."""
 
 import re
 

@@ -1,6 +1,7 @@
-"""SAM 2.1 (Ravi et al., arXiv 2408.00714), as ``transformers`` implements it, on one picture at a time.
+"""Run SAM 2.1 (Ravi et al., arXiv 2408.00714), as ``transformers`` implements it, on one image at a time.
 
-The library's own predictor keeps every frame and its results. Here the caller holds the few memories that it wants.
+``scene/objects`` follows objects with it. The library's video predictor keeps every frame and its results. Here the caller holds
+the few *memories* that it wants, which are the encodings of an object in earlier frames.
 """
 
 import hashlib
@@ -33,9 +34,9 @@ SIDE = 448
 """Pixels of the network's square input. It was trained with 1024; at this size its windows of attention need no padding."""
 
 Point = tuple[float, float, int]
-"""Fractions of the picture's sides, and a label: 0 takes away, 1 adds, 2 and 3 are the corners of a box."""
+"""Fractions of the image's sides, and a label: 0 takes away, 1 adds, 2 and 3 are the corners of a box."""
 
-_KEPT = 8
+_CACHED_ENCODINGS = 8
 """Encodings that stay in memory, at 3 MB each. The figures and the ground of a shot begin in the same frame."""
 _MEAN = np.array([0.485, 0.456, 0.406], np.float32)
 _DEVIATION = np.array([0.229, 0.224, 0.225], np.float32)
@@ -43,7 +44,7 @@ _DEVIATION = np.array([0.229, 0.224, 0.225], np.float32)
 
 @dataclass(frozen=True)
 class Encoded:
-    """A picture as the network sees it: maps at strides 4, 8 and 16, and the positions of the last."""
+    """An image as the network sees it: maps at strides 4, 8 and 16, and the positions of the last."""
 
     maps: list[torch.Tensor]
     positions: torch.Tensor
@@ -75,7 +76,7 @@ def _model_for(config: Any, side: int) -> Sam2VideoModel:
     config = deepcopy(config)
     config.image_size = config.prompt_encoder_config.image_size = side
     config.memory_attention_rope_feat_sizes = [side // 16] * 2
-    # Padded windows would cost as much as a larger picture.
+    # Padded windows would cost as much as a larger image.
     window = side // 32 if side > 256 else side // 16
     config.vision_config.backbone_config.window_size_per_stage[2:] = window, window // 2
     with torch.random.fork_rng(devices=[]):
@@ -110,48 +111,47 @@ class Sam:
             round_matrices(model)
         return cls(model, device)
 
-    def encode(self, picture: np.ndarray, side: int = SIDE) -> Encoded:
-        """Encode a ``uint8`` picture of any size. A smaller side, a multiple of 64, is quicker and coarser."""
+    def encode(self, image: np.ndarray, side: int = SIDE) -> Encoded:
+        """Encode a ``uint8`` image of any size. A smaller side, a multiple of 64, is quicker and coarser."""
         side = min(side, self._side)
-        square = shrink(picture, (side, side))
+        square = shrink(image, (side, side))
         key = hashlib.blake2b(square.tobytes()).digest()
         encoded = self._encoded.get(key) or self._encode(square)
-        self._encoded = dict([*self._encoded.items(), (key, encoded)][-_KEPT:])
+        self._encoded = dict([*self._encoded.items(), (key, encoded)][-_CACHED_ENCODINGS:])
         return encoded
 
     def _encode(self, square: np.ndarray) -> Encoded:
-        pixels = self._tensor((square.astype(np.float32) / 255 - _MEAN) / _DEVIATION).permute(
-            2, 0, 1
-        )[None]
+        normalised = (square.astype(np.float32) / 255 - _MEAN) / _DEVIATION
+        pixels = self._tensor(normalised).permute(2, 0, 1)[None]
         model = self._model(len(square))
         with self._running():
-            seen = model.vision_encoder(pixels)
-            fine, middle, coarse = seen.fpn_hidden_states
+            features = model.vision_encoder(pixels)
+            fine, middle, coarse = features.fpn_hidden_states
             decoder = model.mask_decoder
             maps = [decoder.conv_s0(fine), decoder.conv_s1(middle), coarse]
-        return Encoded(maps, seen.fpn_position_encoding[-1])
+        return Encoded(maps, features.fpn_position_encoding[-1])
 
     def propose(
-        self, picture: Encoded, points: Sequence[Point] = (), memories: Sequence[np.ndarray] = ()
+        self, encoded: Encoded, points: Sequence[Point] = (), memories: Sequence[np.ndarray] = ()
     ) -> list[Proposal]:
         """Propose masks: three for one point or none, which are ambiguous, and otherwise one.
 
         Args:
-            memories: that of a frame with prompts, and then those of other frames, the nearest first.
+            memories: the memory of a frame with prompts, and then those of other frames, the nearest first.
         """
-        model = self._model(picture.side)
+        model = self._model(encoded.side)
         given = self._tensor(np.array(points or [(0, 0, -1)], np.float32))[None, None]
         with self._running():
             sparse, dense = model.prompt_encoder(
-                given[..., :2] * picture.side, given[..., 2].int(), None, None
+                given[..., :2] * encoded.side, given[..., 2].int(), None, None
             )
             masks, qualities, tokens, presence = model.mask_decoder(
-                image_embeddings=self._recalling(picture, memories),
+                image_embeddings=self._attend_to_memories(encoded, memories),
                 image_positional_embeddings=model.get_image_wide_positional_embeddings(),
                 sparse_prompt_embeddings=sparse,
                 dense_prompt_embeddings=dense,
                 multimask_output=len(points) < 2,
-                high_resolution_features=picture.maps[:2],
+                high_resolution_features=encoded.maps[:2],
             )[:4]
         is_seen = bool(points) or presence.item() > 0
         return [
@@ -159,51 +159,51 @@ class Sam:
             for mask, quality, token in zip(masks[0, 0], qualities[0, 0], tokens[0, 0], strict=True)
         ]
 
-    def remember(self, picture: Encoded, proposal: Proposal) -> np.ndarray:
-        """Return the memory of an object in a picture: a row for each place, and then the rows of its pointer.
+    def remember(self, encoded: Encoded, proposal: Proposal) -> np.ndarray:
+        """Return the memory of an object in an image: a row for each place, and then the rows of its pointer.
 
         The library hardens the mask of a frame with prompts. A soft one lets the parts in doubt come back.
         """
-        model = self._model(picture.side)
+        model = self._model(encoded.side)
         with self._running():
             logits = F.interpolate(
-                self._tensor(proposal.logits)[None, None], picture.side, mode="bilinear"
+                self._tensor(proposal.logits)[None, None], encoded.side, mode="bilinear"
             )
             mask = logits.sigmoid() * model.config.sigmoid_scale_for_mem_enc
             places, _ = model.memory_encoder(
-                picture.maps[-1], mask + model.config.sigmoid_bias_for_mem_enc
+                encoded.maps[-1], mask + model.config.sigmoid_bias_for_mem_enc
             )
             pointer = model.object_pointer_proj(proposal.token).reshape(-1, model.mem_dim)
             return torch.cat([places[0].flatten(1).T, pointer]).half().cpu().numpy()
 
-    def _recalling(self, picture: Encoded, memories: Sequence[np.ndarray]) -> torch.Tensor:
-        """Return the coarsest map of a picture after it has attended to memories."""
-        model, coarse = self._model(picture.side), picture.maps[-1]
+    def _attend_to_memories(self, encoded: Encoded, memories: Sequence[np.ndarray]) -> torch.Tensor:
+        """Return the coarsest map of an image after it has attended to memories."""
+        model, coarse = self._model(encoded.side), encoded.maps[-1]
         if not memories:
             return coarse + model.no_memory_embedding.view(1, -1, 1, 1)
         count = coarse.shape[2] * coarse.shape[3]
         places, pointers = self._tensor(np.stack(memories)).float().tensor_split([count], 1)
         slots = list(range(-1, len(memories) - 1))
-        where = model.memory_encoder.position_encoding(
+        positions = model.memory_encoder.position_encoding(
             torch.Size((1, model.mem_dim, *coarse.shape[2:])), self._device, torch.float32
         )
-        where = where.flatten(2).mT + model.memory_temporal_positional_encoding[slots, 0]
+        positions = positions.flatten(2).mT + model.memory_temporal_positional_encoding[slots, 0]
         oldest = model.config.max_object_pointers_in_encoder - 1
         ages = np.array([1 if slot < 0 else (slot + 1) / oldest for slot in slots], np.float32)
-        when = model.temporal_positional_encoding_projection_layer(
+        times = model.temporal_positional_encoding_projection_layer(
             get_1d_sine_pe(self._tensor(ages), model.hidden_dim)
         ).repeat_interleave(pointers.shape[1], 0)
         attended = model.memory_attention(
             coarse.flatten(2).permute(2, 0, 1),
             torch.cat([places.flatten(0, 1), pointers.flatten(0, 1)])[:, None],
-            picture.positions.flatten(2).permute(2, 0, 1),
-            torch.cat([where.flatten(0, 1), when])[:, None],
-            len(when),
+            encoded.positions.flatten(2).permute(2, 0, 1),
+            torch.cat([positions.flatten(0, 1), times])[:, None],
+            len(times),
         )
         return attended.reshape(count, -1).T.reshape(coarse.shape)
 
     def side_of(self, memory: np.ndarray) -> int:
-        """Return the side of the pictures that a memory fits."""
+        """Return the side of the images that a memory fits."""
         return 16 * isqrt(len(memory))
 
     def _model(self, side: int) -> Sam2VideoModel:

@@ -1,1 +1,1 @@
-"""What is seen in the source: shots, camera, parts and figures."""
+"""Analyse the source video: its shots, the camera's motion, and the parts and figures in each frame."""

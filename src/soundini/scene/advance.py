@@ -1,7 +1,8 @@
-"""Measure how a camera advances over level ground. For points, see :mod:`soundini.scene.matching`.
+"""Measure how a camera travels forwards over level ground, so that what is placed there can pass with the road.
 
-A smooth road looks the same in every frame, so most of its points seem to stand still. The few that move, on marks and verges,
-are pooled over several frames. They give the focus of expansion and the speed, and so the motion of the whole ground.
+A smooth road looks the same in every frame, so most of its tracked corners seem to stand still. The few that move, on marks and
+verges, are pooled over several frames. They give the focus of expansion and the speed, and so the motion of the whole ground.
+Points and moves are complex numbers in frame heights, as in :mod:`soundini.scene.matching`.
 """
 
 from collections.abc import Callable, Sequence
@@ -12,22 +13,25 @@ import numpy as np
 from soundini.base.runs import runs
 from soundini.scene.matching import Match, Motion, agreement
 
-POOLED = 16
+_POOLED_FRAMES = 16
 """Frames that share one focus and one speed."""
-MOVING = 0.005
-"""Move against the background from which a point shows parallax, frame heights."""
-TOLERANCE = (0.002, 0.25)
-"""Distance from the ground's motion at which a point counts half: a length, and a fraction of its move."""
-GUESSES = 96
-"""Pairs of points whose focus and speed are tried, and points on which they are tried."""
-LEAST_POINTS = 2
-"""Moving points that a frame needs."""
-SLOWEST = 0.08
-"""Least speed. A walking camera stays below it: its ground is not blurred, and the points there follow it better."""
-SUPPORT = (0.04, 0.12)
-"""Support with which an advance goes on from the neighbouring frames, and with which it is certain by itself."""
-MOST_STEP = 0.5
-"""Fraction of its distance by which a point comes nearer in a frame, at most. So it never gets behind the camera."""
+_MIN_PARALLAX = 0.005
+"""Move against the background from which a point counts as moving."""
+_MIN_MOVING_POINTS = 2
+_TOLERANCE = 0.002
+"""Distance from the ground's motion at which a point has half its weight."""
+_RELATIVE_TOLERANCE = 0.25
+"""Fraction of the point's move that is added to that distance."""
+_HYPOTHESES = 96
+"""Pairs of points whose focus and speed are tried."""
+_MIN_SPEED = 0.08
+"""A walking camera is slower. Its ground is not blurred, so the tracked points there follow it better."""
+_WEAK_SUPPORT = 0.04
+"""Share of agreeing points with which an advance continues from neighbouring frames."""
+_STRONG_SUPPORT = 0.12
+"""Share that some frames of each advance must reach."""
+_MAX_APPROACH = 0.5
+"""Fraction of its distance by which a point may come nearer in one frame. So it never gets behind the camera."""
 
 
 @dataclass(frozen=True)
@@ -67,20 +71,20 @@ def find_advances(
     """
     if not matches:
         return []
-    spans = np.array_split(np.arange(len(matches)), max(1, round(len(matches) / POOLED)))
+    spans = np.array_split(np.arange(len(matches)), max(1, round(len(matches) / _POOLED_FRAMES)))
     pools = [_Pool([matches[frame] for frame in span]) for span in spans]
     fits = [pool.fit() for pool in pools]
     support = np.array([p.support(*fit) if fit else 0 for p, fit in zip(pools, fits, strict=True)])
     advances: list[Advance | None] = [None] * len(matches)
-    for start, stop in runs(support > SUPPORT[0]):
+    for start, stop in runs(support > _WEAK_SUPPORT):
         run = [(spans[n].tolist(), pools[n], fit) for n in range(start, stop) if (fit := fits[n])]
-        if support[start:stop].max() < SUPPORT[1] or not any(
-            pool.support(*fit, np.concatenate([*map(weigh, span)])) >= SUPPORT[1]
+        if support[start:stop].max() < _STRONG_SUPPORT or not any(
+            pool.support(*fit, np.concatenate([*map(weigh, span)])) >= _STRONG_SUPPORT
             for span, pool, fit in run
         ):
             continue
         for span, pool, (focus, speed) in run:
-            for frame in np.compress(pool.moving >= LEAST_POINTS, span):
+            for frame in np.compress(pool.moving >= _MIN_MOVING_POINTS, span):
                 motion = matches[frame].motion
                 turn = Motion(motion.shift + motion.twist.real * focus, 1j * motion.twist.imag)
                 advances[frame] = Advance(focus, speed, turn)
@@ -91,7 +95,7 @@ class _Pool:
     """The tracks of successive matches.
 
     Attributes:
-        moving: how many of each match show parallax.
+        moving: the number of tracks with parallax in each match.
     """
 
     def __init__(self, matches: Sequence[Match]) -> None:
@@ -101,25 +105,25 @@ class _Pool:
         self._points, moves = np.ascontiguousarray(tracks[:, :4]).view(complex).T
         self._parallax = moves - shifts - twists * self._points
         self._zoom = np.real(twists)
-        self._sure = tracks[:, 4]
-        self._reach = TOLERANCE[0] + TOLERANCE[1] * np.abs(self._parallax)
-        self._movers = np.flatnonzero(np.abs(self._parallax) > MOVING)
+        self._confidence = tracks[:, 4]
+        self._tolerance = _TOLERANCE + _RELATIVE_TOLERANCE * np.abs(self._parallax)
+        self._movers = np.flatnonzero(np.abs(self._parallax) > _MIN_PARALLAX)
         self.moving = np.bincount(frames[self._movers], minlength=len(matches))
 
     def fit(self) -> tuple[complex, float] | None:
         """Return the focus and the speed that most moving points agree with, or None if they are too few or too slow."""
-        if self.moving.mean() < LEAST_POINTS:
+        if self.moving.mean() < _MIN_MOVING_POINTS:
             return None
         movers = self._movers[np.real(self._points[self._movers]).argsort()]
-        tried = movers[np.arange(GUESSES) * len(movers) // GUESSES]
+        tried = movers[np.arange(_HYPOTHESES) * len(movers) // _HYPOTHESES]
         points, moves = self._points[tried], self._parallax[tried]
-        others, across = np.roll(points, GUESSES // 2), np.roll(moves, GUESSES // 2).conj()
+        others, across = np.roll(points, _HYPOTHESES // 2), np.roll(moves, _HYPOTHESES // 2).conj()
         # The focus is where the moves of two points cross, this many moves behind the first.
         steps = np.imag((points - others) * across) / (np.imag(moves * across) + 1e-12)
         foci = points - steps * moves
         speeds = 1 / ((steps + 1) * np.imag(points - foci) + 1e-12)
         # Points that slip along a line move too little, so long moves count more.
-        weights = self._sure * np.abs(self._parallax) / MOVING
+        weights = self._confidence * np.abs(self._parallax) / _MIN_PARALLAX
         agrees = agreement(self._errors(tried, foci[:, None], speeds[:, None]), 1)
         best = (agrees @ weights[tried]).argmax()
         focus, speed = complex(foci[best]), float(speeds[best])
@@ -131,17 +135,17 @@ class _Pool:
             normal = np.real(weighted @ slopes.T) + np.eye(3)
             right, down, faster = np.linalg.solve(normal, -np.real(weighted @ errors[0])).tolist()
             focus, speed = focus + complex(right, down), speed + faster
-        return (focus, speed) if abs(speed) >= SLOWEST else None
+        return (focus, speed) if abs(speed) >= _MIN_SPEED else None
 
     def support(self, focus: complex, speed: float, weights: np.ndarray | None = None) -> float:
-        """Return the share of the points that move as an advance would move them, on the worse side of its focus.
+        """Return the share of the points that move as an advance predicts, on the worse side of its focus.
 
         Ground streams apart on both sides, unlike a figure that passes, or the ground beside a camera that travels sideways.
         """
-        weights = self._sure if weights is None else weights
+        weights = self._confidence if weights is None else weights
         rays = self._points - focus
         growth = _growth(rays, speed)
-        should_move = np.minimum(abs(growth), abs(growth - self._zoom)) * abs(rays) > MOVING
+        should_move = np.minimum(abs(growth), abs(growth - self._zoom)) * abs(rays) > _MIN_PARALLAX
         agrees = agreement(self._errors(slice(None), focus, speed), 1)
         sides = np.array([np.real(rays) < 0, np.real(rays) > 0]) * should_move * weights
         return float((sides @ agrees / (sides.sum(1) + len(self.moving) / 2)).min())
@@ -152,10 +156,10 @@ class _Pool:
         """Return how far some tracks are from the motion of the ground, in multiples of their tolerance."""
         rays = self._points[tracks] - focus
         expected = (_growth(rays, speed) - self._zoom[tracks]) * rays
-        return (self._parallax[tracks] - expected) / self._reach[tracks]
+        return (self._parallax[tracks] - expected) / self._tolerance[tracks]
 
 
 def _growth(rays: np.ndarray, speed: np.ndarray | float) -> np.ndarray:
     """Return the share by which the ground grows at some offsets from the focus."""
-    nearer = np.minimum(speed * np.maximum(np.imag(rays), 0), MOST_STEP)
+    nearer = np.minimum(speed * np.maximum(np.imag(rays), 0), _MAX_APPROACH)
     return nearer / (1 - nearer)

@@ -1,4 +1,8 @@
-"""Divide a video into shots while it is read. Cuts and dissolves are told from flashes, fades and fast movements."""
+"""Divide a video into shots while it is read, and measure the camera's motion in each.
+
+A *break* is a frame that does not follow from the one before, because little of its texture is found again: its *likeness* is
+low. A break is a cut unless it is part of a fast movement, or the earlier scene comes back, as it does after a flash.
+"""
 
 from collections import deque
 from collections.abc import Sequence
@@ -13,46 +17,46 @@ from soundini.base.resize import fit_within
 from soundini.base.runs import runs
 from soundini.base.threads import one_thread
 from soundini.scene.dissolves import dissolved_shares, find_dissolves
-from soundini.scene.matching import LEARNED, Background, Glimpse, Match, Motion
-from soundini.scene.picture import overlays
-from soundini.scene.shot import ShotFootage, shots_of
+from soundini.scene.matching import RELIABLE_LIKENESS, BackgroundTracker, Match, Motion, SmallFrame
+from soundini.scene.picture import find_overlays
+from soundini.scene.shot import ShotFootage, analyse_shots
 
-LOST = 0.12
-"""Likeness of two frames below which nothing of the first was found."""
-DIP = 0.7
-"""Fraction of the usual likeness below which a frame may begin another shot."""
-USUAL_FRAMES = 6
-"""Frames that show what is usual."""
-AROUND = 3
-"""Frames on each side with which a change is compared. Converted frame rates leave out every third or so."""
-UNUSUAL = 1.3
-"""Factor by which a break changes the colours more than they do."""
-LEAST_CHANGE = 0.15
-"""Change of colours at a cut, relative to the contrast."""
-SUDDEN = 1.5
-"""How much more a cut changes the colours than the frames around it, for each unit of the usual likeness that is left."""
-CLEAR = 0.9
-"""Fraction of the usual likeness from which nothing has begun to hide a frame."""
-BACK = 0.3
-"""Least likeness at which a scene is back."""
-LONGEST_HIDDEN = 12
-"""Frames after which a scene that comes back is another shot. Blank ones do not count."""
-SHORTEST_SHOT = 6
-"""Frames that follow from each other and so are a shot, even if the scene before them comes back."""
-COVERED = 0.5
-"""Fraction of the most that was lately seen of the background, below which something covers it."""
-FORGET = 0.995
-"""Factor on that most in each frame."""
-LONGEST_COVERED = 90
-LOOK_STEP = 4
-"""Frames for which a covered background is looked for, and from one look to the next."""
-CARRIED_OFF = 0.05
-"""Error of the camera's way, frame heights, from which it has followed something else."""
 VIEW_STEP = 8
-"""Every so many frames of a shot, a small copy is kept."""
+"""Frames from one small copy that a shot keeps to the next."""
 VIEW_SIDE = 480
-"""Longer side in pixels of the copies that are kept."""
+"""Longer side of those copies, in pixels."""
 JPEG = cv2.IMWRITE_JPEG_QUALITY, 95
+
+_LOST_LIKENESS = 0.12
+"""Likeness below which two frames have nothing in common."""
+_USUAL_FRAMES = 6
+"""Frames over which the usual likeness is measured."""
+_BREAK_LIKENESS = 0.7
+"""Fraction of the usual likeness below which a frame may be a break."""
+_UNCOVERED_LIKENESS = 0.9
+"""Fraction of the usual likeness from which nothing has begun to cover the scene."""
+_NEIGHBOUR_FRAMES = 3
+"""Frames on each side with which a change of colours is compared. Converted frame rates drop every third or so."""
+_BREAK_CHANGE_FACTOR = 1.3
+"""Factor by which a break changes the colours more than its neighbours do."""
+_MIN_CUT_CHANGE = 0.15
+"""Change of colours at a cut, relative to the contrast."""
+_CUT_CHANGE_FACTOR = 1.5
+"""How much more a cut changes the colours than its neighbours do, for each unit of the usual likeness that is left."""
+_MIN_RETURN_LIKENESS = 0.3
+_MAX_HIDDEN_FRAMES = 12
+"""A scene that comes back later is another shot. Blank frames do not count."""
+_MIN_SHOT_FRAMES = 6
+"""So many frames without a break are a shot, even if the scene before them comes back."""
+
+_COVERED_SHARE = 0.5
+"""The background counts as covered when its visible share falls below this fraction of its recent peak."""
+_PEAK_DECAY = 0.995
+"""Factor on that peak in each frame."""
+_MAX_COVERED_FRAMES = 90
+_SEARCH_STEP_FRAMES = 4
+_MAX_DRIFT = 0.05
+"""Error of the camera's path, in frame heights, from which the tracker must have followed something else."""
 
 
 @dataclass
@@ -61,8 +65,8 @@ class _Step:
 
     Args:
         change: of the colours, relative to the contrast.
-        is_break: whether it does not follow from that frame.
-        is_hidden: whether the scene is spoilt in it, and goes on later.
+        is_break: whether the frame does not follow from the one before.
+        is_hidden: whether something hides the scene, which comes back later.
     """
 
     match: Match
@@ -73,25 +77,24 @@ class _Step:
 
 
 @dataclass
-class _Interrupted:
-    """A frame before a break, which is looked for in the next ones.
+class _Snapshot:
+    """An earlier frame with the tracker's state, by which its scene is looked for after a break or an occlusion.
 
     Args:
-        needed: likeness from which it is back.
-        waited: frames since then that show something.
-        steady: those of them that are no break.
-        is_swept: whether something came into the picture bit by bit. That is a part of the scene, and spoils no frame.
-        broken: the frame of the break.
+        needed_likeness: from which the scene is back.
+        waited: frames since the break that are not blank.
+        steady: how many of those are no break.
+        is_swept: whether something entered the frame gradually. That belongs to the scene, so no frame counts as hidden.
     """
 
     number: int
-    glimpse: Glimpse
-    background: Background
-    needed: float = 0.0
+    small: SmallFrame
+    background: BackgroundTracker
+    needed_likeness: float = 0.0
     waited: int = 0
     steady: int = 0
     is_swept: bool = False
-    broken: Glimpse | None = None
+    at_break: SmallFrame | None = None
 
 
 class CameraPath:
@@ -104,20 +107,20 @@ class CameraPath:
     def __init__(self, pixel_aspect: float = 1.0) -> None:
         self.pixel_aspect = pixel_aspect
         self._steps: list[_Step] = []
-        self._light: list[np.ndarray] = []
+        self._thumbnails: list[np.ndarray] = []
         self._copies: dict[int, np.ndarray] = {}
-        self._before: Glimpse | None = None
-        self._background = Background()
-        self._recent: deque[_Interrupted] = deque(maxlen=AROUND)
-        self._interrupted: _Interrupted | None = None
-        self._open: _Interrupted | None = None
+        self._before: SmallFrame | None = None
+        self._background = BackgroundTracker()
+        self._recent: deque[_Snapshot] = deque(maxlen=_NEIGHBOUR_FRAMES)
+        self._interrupted: _Snapshot | None = None
+        self._uncovered: _Snapshot | None = None
         self._most_seen = 0.0
-        self._covered: int | None = None
+        self._covered_since: int | None = None
         self._shots: list[ShotFootage] = []
 
     @classmethod
     def of(cls, shots: list[ShotFootage], pixel_aspect: float) -> CameraPath:
-        """Return a camera whose shots are known. No frame can be added to it."""
+        """Return the path through shots that are already analysed. No frame can be added to it."""
         camera = cls(pixel_aspect)
         camera._shots = shots
         return camera
@@ -129,46 +132,46 @@ class CameraPath:
         """Add the next frame, ``uint8 [H, W, 3]``."""
         number = len(self)
         with one_thread():
-            glimpse = Glimpse(frame, self.pixel_aspect * frame.shape[1] / frame.shape[0])
-            self._steps.append(self._step_to(glimpse))
-            self._look_back(glimpse)
-            self._look_behind(glimpse)
-        self._before = glimpse
-        if self._steps[-1].is_break or glimpse.is_blank:
+            small = SmallFrame(frame, self.pixel_aspect * frame.shape[1] / frame.shape[0])
+            self._steps.append(self._step_to(small))
+            self._bridge_break(small)
+            self._undo_occlusion(small)
+        self._before = small
+        if self._steps[-1].is_break or small.is_blank:
             self._recent.clear()
         else:
-            self._recent.append(_Interrupted(number, glimpse, copy(self._background)))
-        self._light.append(cv2.cvtColor(glimpse.thumbnail, cv2.COLOR_RGB2GRAY))
+            self._recent.append(_Snapshot(number, small, copy(self._background)))
+        self._thumbnails.append(cv2.cvtColor(small.thumbnail, cv2.COLOR_RGB2GRAY))
         self._shots = []
-        may_begin = self._steps[-1].is_break and not glimpse.is_blank
+        may_begin = self._steps[-1].is_break and not small.is_blank
         if not number or may_begin or number - next(reversed(self._copies)) >= VIEW_STEP:
-            small = cv2.cvtColor(fit_within(frame, VIEW_SIDE), cv2.COLOR_RGB2BGR)
-            self._copies[number] = cv2.imencode(".jpg", small, JPEG)[1]
+            bgr = cv2.cvtColor(fit_within(frame, VIEW_SIDE), cv2.COLOR_RGB2BGR)
+            self._copies[number] = cv2.imencode(".jpg", bgr, JPEG)[1]
 
     def repeat(self) -> None:
         """Add the last frame once more, without comparing it."""
         self._steps.append(_Step(Match(Motion(), 1.0), self._steps[-1].is_blank))
-        self._light.append(self._light[-1])
+        self._thumbnails.append(self._thumbnails[-1])
         self._shots = []
 
     @property
     def shots(self) -> list[ShotFootage]:
         """The shots of the frames so far."""
         if not self._shots and self._before is not None:
-            light = np.array(self._light)
-            marks = overlays(light)
-            steps = _with_blanks(self._steps, marks.max((1, 2)))
+            light = np.array(self._thumbnails)
+            overlays = find_overlays(light)
+            steps = _with_blanks(self._steps, overlays.max((1, 2)))
             # A cut under an overlay is found only now, so a very short shot after it may have no copy.
             dissolves = find_dissolves(light)
             sudden = (n for n in _cuts(steps) if not any(x.start <= n <= x.stop for x in dissolves))
             spans = pairwise([*sorted([*sudden, *(x[len(x) // 2] for x in dissolves)]), len(steps)])
             cuts = [cut for cut, stop in spans if any(n in self._copies for n in range(cut, stop))]
-            self._shots = shots_of(
+            self._shots = analyse_shots(
                 list(pairwise([0, *cuts, len(steps)])),
                 self._before.aspect,
                 [step.match for step in steps],
                 light,
-                marks,
+                overlays,
                 np.array([step.is_hidden for step in steps]),
                 dissolved_shares([x for x in dissolves if x[len(x) // 2] in cuts], len(steps)),
                 self._copies,
@@ -180,89 +183,84 @@ class CameraPath:
         """The frames at which another shot begins."""
         return tuple(shot.first for shot in self.shots[1:])
 
-    def _step_to(self, glimpse: Glimpse) -> _Step:
-        before = self._before
-        match = Match(Motion(), 0.0)
+    def _step_to(self, small: SmallFrame) -> _Step:
+        before, match = self._before, Match(Motion(), 0.0)
         if before is None:
-            return _Step(match, glimpse.is_blank)
-        if not (before.is_blank or glimpse.is_blank):
-            match = self._background.match(before, glimpse)
-        usual = _usual(self._steps[-USUAL_FRAMES:])
-        change = glimpse.change_from(before)
-        is_more = change > UNUSUAL * max(step.change for step in self._steps[-AROUND:])
-        is_break = match.likeness < (max(LOST, DIP * usual) if is_more else LOST)
+            return _Step(match, small.is_blank)
+        if not (before.is_blank or small.is_blank):
+            match = self._background.match(before, small)
+        usual = _usual_likeness(self._steps[-_USUAL_FRAMES:])
+        change = small.change_from(before)
+        recent_change = max(step.change for step in self._steps[-_NEIGHBOUR_FRAMES:])
+        is_lost = match.likeness < _LOST_LIKENESS
+        has_changed = change > _BREAK_CHANGE_FACTOR * recent_change
+        is_break = is_lost or (has_changed and match.likeness < _BREAK_LIKENESS * usual)
         if is_break and self._recent and self._interrupted is None:
-            # What sweeps over the picture has hidden a part of the last frames.
-            clear = (
-                f for f in self._recent if self._steps[f.number].match.likeness >= CLEAR * usual
-            )
-            self._interrupted = [self._recent[0], *clear][-1]
-            self._interrupted.is_swept = self._interrupted is not self._recent[-1]
-            self._interrupted.broken = glimpse
-            self._interrupted.needed = max(BACK, 0.4 * (match.likeness + usual))
-        if match.likeness < LOST:
-            self._background = Background()
+            # Something that sweeps over the scene has already hidden a part of the last frames.
+            least = _UNCOVERED_LIKENESS * usual
+            clear = (x for x in self._recent if self._steps[x.number].match.likeness >= least)
+            self._interrupted = last = [self._recent[0], *clear][-1]
+            last.is_swept, last.at_break = last is not self._recent[-1], small
+            last.needed_likeness = max(_MIN_RETURN_LIKENESS, 0.4 * (match.likeness + usual))
+        if is_lost:
+            self._background = BackgroundTracker()
             match = Match(Motion(), match.likeness)
-        return _Step(match, glimpse.is_blank, change, is_break)
+        return _Step(match, small.is_blank, change, is_break)
 
-    def _look_back(self, glimpse: Glimpse) -> None:
-        """Let the scene from before a break go on if it is back. The camera moved evenly meanwhile."""
+    def _bridge_break(self, small: SmallFrame) -> None:
+        """Undo a break if the scene from before it is back. The camera is taken to have moved evenly meanwhile."""
         last = self._interrupted
-        if last is None or glimpse.is_blank or (apart := len(self) - 1 - last.number) < 2:
+        if last is None or small.is_blank or (apart := len(self) - 1 - last.number) < 2:
             return
         background = copy(last.background)
-        match = background.match(last.glimpse, glimpse, min(apart, LONGEST_HIDDEN))
+        match = background.match(last.small, small, min(apart, _MAX_HIDDEN_FRAMES))
         last.waited += 1
         last.steady += not self._steps[-1].is_break
-        if match.likeness >= last.needed:
-            even = Motion(match.motion.shift / apart, match.motion.twist / apart)
+        if match.likeness >= last.needed_likeness:
             # After a jump cut the background is back too, but the figures stay where the break has put them.
-            is_jump = (
-                last.broken is not None
-                and last.steady == apart - 1
-                and (2 * glimpse.change_from(last.broken) < glimpse.change_from(last.glimpse))
-            )
+            is_jump = False
+            if last.at_break and last.steady == apart - 1:
+                is_jump = 2 * small.change_from(last.at_break) < small.change_from(last.small)
             for step in self._steps[-apart:]:
-                step.match = Match(even, match.likeness)
+                step.match = Match(match.motion / apart, match.likeness)
                 step.is_break = False
                 step.is_hidden = step is not self._steps[-1] and not (last.is_swept or is_jump)
             for number in range(last.number + 1, last.number + apart * last.is_swept):
                 self._copies.pop(number, None)
             self._background = background
-        elif last.waited < LONGEST_HIDDEN and last.steady < SHORTEST_SHOT - 1:
+        elif last.waited < _MAX_HIDDEN_FRAMES and last.steady < _MIN_SHOT_FRAMES - 1:
             return
         self._interrupted = None
 
-    def _look_behind(self, glimpse: Glimpse) -> None:
-        """Find the background again after something large has passed, and take back what that added to the camera's way."""
-        number, last, seen = len(self) - 1, self._open, self._background.seen
-        if last is None or self._covered is None:
-            self._most_seen *= FORGET
-            if seen >= CLEAR * self._most_seen:
+    def _undo_occlusion(self, small: SmallFrame) -> None:
+        """Find the background again after something large has passed, and remove the drift that this caused."""
+        number, last, seen = len(self) - 1, self._uncovered, self._background.seen
+        if last is None or self._covered_since is None:
+            self._most_seen *= _PEAK_DECAY
+            if seen >= _UNCOVERED_LIKENESS * self._most_seen:
                 self._most_seen = max(seen, self._most_seen)
-                self._open = _Interrupted(number, glimpse, copy(self._background))
-            elif seen < COVERED * self._most_seen:
-                self._covered = number
+                self._uncovered = _Snapshot(number, small, copy(self._background))
+            elif seen < _COVERED_SHARE * self._most_seen:
+                self._covered_since = number
             return
-        if (number - self._covered) % LOOK_STEP:
+        if (number - self._covered_since) % _SEARCH_STEP_FRAMES:
             return
         background = copy(last.background)
-        match = background.match(last.glimpse, glimpse, number - last.number)
+        match = background.match(last.small, small, number - last.number)
         since = self._steps[last.number + 1 :]
-        off = abs(match.motion.shift - sum(step.match.motion.shift for step in since))
+        drift = abs(match.motion.shift - sum(step.match.motion.shift for step in since))
         is_cut = bool(_cuts(self._steps[last.number :]))
-        if background.seen >= LEARNED and off > CARRIED_OFF and not is_cut:
-            even = Motion(match.motion.shift / len(since), match.motion.twist / len(since))
+        if background.seen >= RELIABLE_LIKENESS and drift > _MAX_DRIFT and not is_cut:
             for step in since:
-                step.match = Match(even, step.match.likeness)
+                step.match = Match(match.motion / len(since), step.match.likeness)
             self._background = background
-        is_over = len(since) > (LONGEST_HIDDEN if is_cut else LONGEST_COVERED)
-        if is_over or background.seen >= COVERED * self._most_seen:
-            self._covered, self._most_seen = None, 0.0
+        is_over = len(since) > (_MAX_HIDDEN_FRAMES if is_cut else _MAX_COVERED_FRAMES)
+        if is_over or background.seen >= _COVERED_SHARE * self._most_seen:
+            self._covered_since, self._most_seen = None, 0.0
 
 
 def _with_blanks(steps: Sequence[_Step], is_blank: np.ndarray) -> list[_Step]:
-    """Return the steps as if some frames had been known to be blank when they were read."""
+    """Return the steps with some more frames marked as blank, unless those are known to be hidden."""
     steps = list(steps)
     for start, stop in runs(is_blank):
         if not any(step.is_hidden for step in steps[start:stop]):
@@ -271,8 +269,8 @@ def _with_blanks(steps: Sequence[_Step], is_blank: np.ndarray) -> list[_Step]:
     return steps
 
 
-def _usual(steps: Sequence[_Step]) -> float:
-    """Return the likeness of some frames that are no break. Repeated frames must not count, so it is on the low side."""
+def _usual_likeness(steps: Sequence[_Step]) -> float:
+    """Return the lower quartile of the likeness of some frames, without breaks. Repeated frames would raise a median."""
     likeness = sorted(s.match.likeness for s in steps if s.match.likeness and not s.is_break)
     return likeness[len(likeness) // 4] if likeness else 0.5
 
@@ -288,16 +286,17 @@ def _cuts(steps: Sequence[_Step]) -> list[int]:
                 cuts.append(blank[-1] + 1)
         elif stop - start > 2:  # a fast movement, which can hold a cut
             start = max(start, 1)  # the steps may begin in the middle of it
-            sudden = (1 + SUDDEN) * np.maximum(
-                changes[start - 1 : stop - 1], changes[start + 1 : stop + 1]
-            )
-            is_cut = changes[start:stop] > np.maximum(sudden, LEAST_CHANGE)
+            around = np.maximum(changes[start - 1 : stop - 1], changes[start + 1 : stop + 1])
+            sudden = (1 + _CUT_CHANGE_FACTOR) * around
+            is_cut = changes[start:stop] > np.maximum(sudden, _MIN_CUT_CHANGE)
             cuts += (start + np.flatnonzero(is_cut)).tolist()
-        else:  # with two breaks, the frame between them is spoilt
+        else:  # of two breaks in a row, only the stronger can be a cut
             number = start + int(changes[start:stop].argmax())
-            left = steps[number].match.likeness / _usual(steps[stop : stop + USUAL_FRAMES])
-            around = max([*changes[max(0, start - AROUND) : start], *changes[stop : stop + AROUND]])
-            is_sudden = left < DIP and changes[number] > (1 + SUDDEN * left) * around
-            if changes[number] > LEAST_CHANGE and (is_sudden or left < LOST):
+            usual = _usual_likeness(steps[stop : stop + _USUAL_FRAMES])
+            likeness = steps[number].match.likeness / usual
+            before, after = changes[:start][-_NEIGHBOUR_FRAMES:], changes[stop:][:_NEIGHBOUR_FRAMES]
+            sudden = (1 + _CUT_CHANGE_FACTOR * likeness) * max([*before, *after])
+            is_sudden = likeness < _BREAK_LIKENESS and changes[number] > sudden
+            if changes[number] > _MIN_CUT_CHANGE and (is_sudden or likeness < _LOST_LIKENESS):
                 cuts.append(number)
     return cuts

@@ -1,6 +1,6 @@
-"""Parse figures again in crops, where the parsers find the heads and legs that they miss in the whole frame.
+"""Parse figures again in enlarged crops, where the parsers find the heads and legs that they miss in the whole frame.
 
-Sizes are in cells of the parsers' output. A ``front`` is the probability of all figures together, ``[h, w]``.
+A *cell* is a pixel of a parser's output. A ``front`` is the probability of all figures together in each cell, ``[h, w]``.
 """
 
 from collections.abc import Iterable, Sequence
@@ -18,36 +18,43 @@ from soundini.scene.parser import Parser, input_size
 from soundini.scene.parts import FOREGROUND, total_share
 
 MAX_CROPS = 3
-"""Crops of a frame. Neighbouring figures share one."""
-SMALLEST = 0.02
-"""Fraction of all figures below which one is left to the flow."""
-PIXELS = 240 * 240
-"""Of a frame's only crop. Several get fewer each."""
-MAX_ZOOM = 6
-"""Pixels along a cell, at most."""
-MAX_LIFT = 4.0
-FAINT = 0.65
-"""Of the cells whose logits are less than :data:`MAX_LIFT` below 0, a clear figure covers more than this fraction."""
-SURE = 0.95
-"""Probability from which a carried figure may be lifted. A doubtful one would be lifted from frame to frame, and grow."""
-RIDGE = 0.003
+"""Crops of one frame. Neighbouring figures share a crop."""
+
+_MIN_FIGURE_SHARE = 0.02
+"""A figure with a smaller share of all figures gets no crop."""
+_CROP_PIXELS = 240 * 240
+"""Input size of a frame's only crop. Several crops get fewer pixels each."""
+_MAX_PIXELS_PER_CELL = 6
+_MAX_BOOST = 4.0
+"""Most that is added to the logits of a figure that the parser has nearly lost."""
+_MIN_SOLID_SHARE = 0.65
+"""Of the cells whose logits are above ``-_MAX_BOOST``, a clearly seen figure covers more than this fraction."""
+_MIN_BOOSTED_PROBABILITY = 0.95
+"""A less certain figure would be boosted from frame to frame, and grow."""
+_RIDGE_PENALTY = 0.003
 
 
 class ParsedCrop:
-    """What the small parser sees in a box of a picture, whose cells have some shape, at about so many pixels."""
+    """The small parser's result for one box of an image.
+
+    Args:
+        box: in cells.
+        shape: rows and columns of cells in the whole image.
+        pixels: approximate size at which the crop is parsed.
+    """
 
     def __init__(
-        self, box: Box, picture: np.ndarray, shape: tuple[int, ...], parser: Parser, pixels: int
+        self, box: Box, image: np.ndarray, shape: tuple[int, ...], parser: Parser, pixels: int
     ) -> None:
         self.cells = np.s_[box.y : box.bottom, box.x : box.right]
         self.size, self.area = (box.width, box.height), box.width * box.height
-        top, bottom = (round(y * picture.shape[0] / shape[0]) for y in (box.y, box.bottom))
-        left, right = (round(x * picture.shape[1] / shape[1]) for x in (box.x, box.right))
-        picture = picture[
-            max(0, min(top, bottom - 1)) : bottom or 1, max(0, min(left, right - 1)) : right or 1
-        ]
-        self.picture = shrink(picture, input_size(picture, min(pixels, MAX_ZOOM**2 * self.area)))
-        parts, self.features = parser.parse_with_features(self.picture)
+        top, bottom = (round(y * image.shape[0] / shape[0]) for y in (box.y, box.bottom))
+        left, right = (round(x * image.shape[1] / shape[1]) for x in (box.x, box.right))
+        top, left = max(0, min(top, bottom - 1)), max(0, min(left, right - 1))
+        image = image[top : bottom or 1, left : right or 1]
+        pixels = min(pixels, _MAX_PIXELS_PER_CELL**2 * self.area)
+        self.image = shrink(image, input_size(image, pixels))
+        parts, self.features = parser.parse_with_features(self.image)
         self.front = total_share(parts, *FOREGROUND)
         self.weight = np.outer(
             _feather(box.y, box.bottom, shape[0]), _feather(box.x, box.right, shape[1])
@@ -55,14 +62,14 @@ class ParsedCrop:
 
 
 def _feather(start: int, stop: int, side: int) -> np.ndarray:
-    """Rise from 0 to 1 within a tenth of a crop from each of its ends that is not the frame's."""
+    """Return weights that rise from 0 to 1 over a tenth of a crop, at each end that is not the frame's border."""
     places = np.arange(start, stop, dtype=np.float32) + 0.5
     inside = np.minimum(places - (start or -side), stop + side * (stop == side) - places)
     return (inside / (0.1 * (stop - start))).clip(0, 1)
 
 
-def crop_figures(front: np.ndarray, picture: np.ndarray, parser: Parser) -> list[ParsedCrop]:
-    """Parse crops around the figures of a picture, the largest crop first."""
+def crop_figures(front: np.ndarray, image: np.ndarray, parser: Parser) -> list[ParsedCrop]:
+    """Parse crops around the figures of an image, the largest crop first."""
 
     def pad(box: Box) -> Box:
         return roi_box(box, (len(front), front.shape[1]), pad=0.28, min_size=min(24, *front.shape))
@@ -73,7 +80,7 @@ def crop_figures(front: np.ndarray, picture: np.ndarray, parser: Parser) -> list
     def growth(pair: tuple[Box, Box]) -> float:
         return area(pair[0].union(pair[1])) / sum(map(area, pair))
 
-    found = pieces(front > 0.3, SMALLEST, pixels=12)
+    found = pieces(front > 0.3, _MIN_FIGURE_SHARE, pixels=12)
     boxes = [box for each in found if front[each].max() > 0.5 and (box := bounds(each))]
     while len(boxes) > 1:
         pair = min(combinations(boxes, 2), key=growth)
@@ -83,8 +90,8 @@ def crop_figures(front: np.ndarray, picture: np.ndarray, parser: Parser) -> list
     boxes.sort(key=area, reverse=True)
     shares = np.sqrt([area(box) for box in boxes])
     return [
-        ParsedCrop(pad(box), picture, front.shape, parser, int(pixels))
-        for box, pixels in zip(boxes, PIXELS * shares / np.linalg.norm(shares), strict=True)
+        ParsedCrop(pad(box), image, front.shape, parser, int(pixels))
+        for box, pixels in zip(boxes, _CROP_PIXELS * shares / np.linalg.norm(shares), strict=True)
     ]
 
 
@@ -92,7 +99,7 @@ class AdaptedParser:
     """The small parser, adapted to the figures of some crops by a logistic regression on its features.
 
     Args:
-        examples: each crop with the front of its frame. They are read when the first crop is parsed.
+        examples: crops of keyframes, each with the final front of its frame. They are read at the first call.
     """
 
     def __init__(self, examples: Iterable[tuple[ParsedCrop, np.ndarray]]) -> None:
@@ -106,6 +113,7 @@ class AdaptedParser:
 
     @cached_property
     def _fitted(self) -> tuple[np.ndarray, float]:
+        """The slopes and the bias of the regression."""
         columns = []
         for crop, front in self._examples:
             features = crop.features[:, ::2, ::2]
@@ -120,8 +128,9 @@ class AdaptedParser:
         weights = np.zeros(len(x), np.float32)
         for _ in range(5):  # Newton's method
             p = sigmoid(weights @ x + offset)
-            hessian = (x * (p * (1 - p) + 0.01)) @ x.T / len(p) + RIDGE * np.eye(len(x))
-            weights -= np.linalg.solve(hessian, x @ (p - wanted) / len(p) + RIDGE * weights)
+            hessian = (x * (p * (1 - p) + 0.01)) @ x.T / len(p) + _RIDGE_PENALTY * np.eye(len(x))
+            gradient = x @ (p - wanted) / len(p) + _RIDGE_PENALTY * weights
+            weights -= np.linalg.solve(hessian, gradient)
         slopes = weights[:-1] / deviation
         return slopes, weights[-1] - slopes @ mean
 
@@ -137,21 +146,20 @@ def paste_logits(
     logits: Sequence[np.ndarray],
     carried: Sequence[np.ndarray],
 ) -> np.ndarray:
-    """Paste the logits of some crops into a foreground matte.
+    """Blend the logits of some crops into a front.
 
     Args:
-        carried: the fronts that the flow brings from other frames. Near them, a figure that has collapsed is lifted.
+        carried: the fronts that the flow brings from other frames. A figure that has lost half of their area is boosted.
     """
     total, weights = np.zeros_like(front), np.zeros_like(front)
-    for crop, own in zip(crops, logits, strict=True):
-        expected = [each[crop.cells] > SURE for each in carried]
+    for crop, found in zip(crops, logits, strict=True):
+        expected = [each[crop.cells] > _MIN_BOOSTED_PROBABILITY for each in carried]
         near = surround(surround(np.any(expected, 0).astype(np.float32))) * crop.weight
-        lifts = np.sort(-own[(near > 0.5) & (own > -MAX_LIFT)])
-        area = int(min(1.1 * np.sum(expected) / len(expected), FAINT * len(lifts)))
-        if (
-            np.count_nonzero(lifts < 0) < area / 2
-        ):  # lifting a mere haze would make figures of graffiti
-            own = own + 1.2 * near * max(0, lifts[area - 1])
-        total[crop.cells] += crop.weight * own
+        deficits = np.sort(-found[(near > 0.5) & (found > -_MAX_BOOST)])
+        area = int(min(1.1 * np.sum(expected) / len(expected), _MIN_SOLID_SHARE * len(deficits)))
+        # Boosting in other cases would turn graffiti into figures.
+        if np.count_nonzero(deficits < 0) < area / 2:
+            found = found + 1.2 * near * max(0, deficits[area - 1])
+        total[crop.cells] += crop.weight * found
         weights[crop.cells] += crop.weight
     return front + weights.clip(0, 1) * (sigmoid(total / (weights + 1e-6)) - front)

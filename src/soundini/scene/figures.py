@@ -1,4 +1,8 @@
-"""Figures: people, animals, vehicles and chosen objects, each with an identity through its shot and a depth."""
+"""Find separate figures in a matte, and recognise them from frame to frame.
+
+A figure is a person, an animal, a vehicle or an object that the user chose. Its depth is the row on which it stands, because
+a lower row of the ground is nearer to the camera.
+"""
 
 from dataclasses import dataclass
 
@@ -6,17 +10,18 @@ import cv2
 import numpy as np
 
 FIGURE_SHARE = 0.15
-"""Share of people, animals and vehicles in a pixel from which it belongs to a figure."""
-SMALLEST = 4
-"""Cells of the parser's output that a figure covers at least."""
-REMEMBERED = 0.85
-"""Factor by which the place where a figure was seen counts less with each frame."""
-LEAST_OVERLAP = 0.05
-"""Fraction of a figure that must lie where a known one was, to be that one."""
-FOOT_STEP = 0.4
-"""Fraction of the way to its lowest row that a figure's depth goes in one frame. Steps and misread legs average out."""
+"""Probability of a person, an animal or a vehicle above which a pixel belongs to a figure."""
+MIN_FIGURE_CELLS = 4
+"""Area of the smallest figure, in pixels of the parser's output."""
 THING = "other"
-"""The exact part of something that stands on the ground, and is no person, animal or vehicle."""
+"""The :attr:`Figure.exact_part` of something that stands on the ground and is no person, animal or vehicle."""
+
+_RECENCY_DECAY = 0.85
+"""Factor in each frame on the weight of the place where a figure was last seen."""
+_MIN_OVERLAP = 0.05
+"""Fraction of a figure that must cover the place of an earlier figure to get its identity."""
+_FOOT_SMOOTHING = 0.4
+"""Fraction of the way to its lowest row that a figure's depth moves in one frame. Steps and missed legs average out."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -24,10 +29,10 @@ class Figure:
     """Something that stands in front of the scene, in one frame.
 
     Args:
-        id: the same in all frames of its shot.
+        id: the same in all frames of the shot.
         alpha: ``[h, w]`` in [0, 1], of any size.
-        foot: its depth, as the row on which it stands, in frame heights. The larger, the nearer.
-        exact_part: the part that it is, if its alpha is an exact matte. The alphas of others are rough.
+        foot: the row on which the figure stands, in frame heights. A larger value is nearer.
+        exact_part: the name of its part, such as ``person``, if ``alpha`` is an exact matte. Empty for the parser's rough one.
     """
 
     id: int
@@ -37,25 +42,30 @@ class Figure:
 
 
 def lowest_row(alpha: np.ndarray) -> float:
-    """Return where a figure ends below, in frame heights."""
+    """Return the lower end of a figure, in frame heights."""
     return float(1 + np.flatnonzero(alpha.max(1) >= 0.5 * alpha.max())[-1]) / len(alpha)
 
 
 def pieces(mask: np.ndarray, least: float = 0.0, *, pixels: int = 0) -> list[np.ndarray]:
-    """Return the connected areas of a mask that have at least some share of it and some pixels, the largest first."""
+    """Return the connected areas of a mask, the largest first. Each has ``least`` of the mask, and ``pixels``, or more."""
     _, labels, stats, _ = cv2.connectedComponentsWithStats(mask.astype(np.uint8))
     areas = stats[1:, cv2.CC_STAT_AREA]
     count = np.count_nonzero(areas >= max(least * areas.sum(), pixels))
     return [labels == label + 1 for label in np.argsort(-areas, kind="stable")[:count]]
 
 
-def depths_in(mask: np.ndarray) -> np.ndarray:
-    """Return the distance of each pixel from the rim of a mask, of which the picture's border is a part."""
+def label_areas(mask: np.ndarray) -> np.ndarray:
+    """Label the connected areas of a boolean mask, from 1. All other pixels get 0."""
+    return cv2.connectedComponents(mask.view(np.uint8))[1].astype(np.intp)
+
+
+def distance_to_edge(mask: np.ndarray) -> np.ndarray:
+    """Return the distance of each pixel from the edge of a mask. The image's border counts as an edge."""
     return cv2.distanceTransform(np.pad(mask, 1).astype(np.uint8), cv2.DIST_L2, 3)[1:-1, 1:-1]
 
 
 class FigureTracker:
-    """Splits the figures' share of successive frames into figures, and recognises each by where it was before."""
+    """Splits the foreground of successive frames into figures, and recognises each figure by where it was before."""
 
     def __init__(self) -> None:
         self._feet = [0.0]
@@ -63,29 +73,29 @@ class FigureTracker:
         self._recency = np.zeros((0, 0), np.float32)
 
     def figures(self, front: np.ndarray) -> tuple[Figure, ...]:
-        """Return the figures of the next frame, the largest first."""
+        """Return the figures of the next frame, the largest first, given the probability of all figures together."""
         if self._ids.shape != front.shape:
             self._ids = np.zeros(front.shape, np.intp)
             self._recency = np.zeros(front.shape, np.float32)
         found: list[Figure] = []
-        for inside in pieces(front > FIGURE_SHARE, pixels=SMALLEST):
+        for inside in pieces(front > FIGURE_SHARE, pixels=MIN_FIGURE_CELLS):
             alpha = front * inside
             lowest = lowest_row(alpha)
-            known = self._known(inside, [figure.id for figure in found])
-            if known:
-                self._feet[known] += FOOT_STEP * (lowest - self._feet[known])
+            number = self._recognise(inside, [figure.id for figure in found])
+            if number:
+                self._feet[number] += _FOOT_SMOOTHING * (lowest - self._feet[number])
             else:
-                known = len(self._feet)
+                number = len(self._feet)
                 self._feet.append(lowest)
-            found.append(Figure(known, alpha, self._feet[known]))
-        self._recency *= REMEMBERED
+            found.append(Figure(number, alpha, self._feet[number]))
+        self._recency *= _RECENCY_DECAY
         for figure in found:
             inside = figure.alpha > 0
             self._ids[inside], self._recency[inside] = figure.id, 1
         return tuple(found)
 
-    def _known(self, inside: np.ndarray, taken: list[int]) -> int:
-        """Return the figure that was last seen at a place, or 0."""
+    def _recognise(self, inside: np.ndarray, taken: list[int]) -> int:
+        """Return the id of the figure that was last seen in an area, or 0."""
         overlaps = np.bincount(self._ids[inside], self._recency[inside], len(self._feet))
         overlaps[taken] = 0
-        return int(overlaps.argmax()) if overlaps.max() >= LEAST_OVERLAP * inside.sum() else 0
+        return int(overlaps.argmax()) if overlaps.max() >= _MIN_OVERLAP * inside.sum() else 0

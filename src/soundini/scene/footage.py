@@ -1,11 +1,15 @@
-"""Read the source once: its times, shots and camera. Files, arrays and the web app's player all go through here."""
+"""Read the source once for its times, shots and camera, and give its frames their mattes as they pass.
+
+Files, arrays and the web app's player all go through here. The *footage* is the analysis of a part of a video. A *row* is the
+index of a frame within that part. The *store* is the cache on disk.
+"""
 
 from bisect import bisect_right
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
-from itertools import accumulate, chain, count, groupby, islice
+from itertools import accumulate, chain, count, groupby, islice, pairwise
 from pathlib import Path
 from typing import NamedTuple
 
@@ -24,22 +28,22 @@ from soundini.scene.figures import FigureTracker
 from soundini.scene.layers import Layers
 from soundini.scene.mattes import READ_AHEAD, Mattes, MatteSource, matte_source
 from soundini.scene.outlines import FittedOutlines, SteadyOutlines
-from soundini.scene.shot import CLEAR, ShotFootage, pack_shots, unpack_shots
+from soundini.scene.shot import CLEAR_OPACITY, ShotFootage, pack_shots, unpack_shots
 from soundini.scene.stage import AS_FILMED, FAINTEST, Stage
 
-SHORT_CLIP = 5.0
-"""Seconds up to which a clip is framed and surveyed as a whole, so that a site stays where it is when its sound is moved."""
+_SHORT_CLIP_SECONDS = 5.0
+"""A clip up to this length is analysed as a whole, so that a fire stays where it is when its sound is moved in time."""
 
 
 @dataclass(frozen=True, eq=False)
 class Footage:
-    """What is known of a part of a video. It holds no frames, only small copies of a few.
+    """The analysis of a part of a video. It holds no frames, only small copies of a few.
 
     Args:
-        frames: their numbers in the video.
-        times: second of the video at which each begins, and the end of the last.
-        mattes: finds parts and figures in them.
-        is_still: whether all show the same picture.
+        frames: the numbers of the frames in the video.
+        times: the second of the video at which each frame begins, and the end of the last.
+        mattes: finds the parts and figures in the frames.
+        is_still: whether all frames are the same, as for a photograph.
         video: the file, if the store keeps what is found in it.
     """
 
@@ -51,9 +55,17 @@ class Footage:
     video: Path | None = None
 
     def shot_of(self, row: int) -> ShotFootage:
-        """Return the shot of a frame that is counted from the first."""
         shots = self.camera.shots
         return shots[bisect_right(shots, row, key=lambda shot: shot.first) - 1]
+
+    def locate(self, row: int) -> tuple[ShotFootage, int]:
+        """Return the shot of a row, and the frame's number in that shot. A still has only frame 0."""
+        shot = self.shot_of(row)
+        return shot, 0 if self.is_still else row - shot.first
+
+    def rows_of(self, shot: ShotFootage) -> range:
+        """Return the rows of a shot. A still has only one."""
+        return range(shot.first, shot.first + (1 if self.is_still else len(shot)))
 
     def slates(self) -> Iterator[Slate]:
         numbers = iter(self.frames)
@@ -67,12 +79,13 @@ class Footage:
         return np.concatenate([shot.is_edited for shot in self.camera.shots])
 
     def only_where(self, is_edited: np.ndarray) -> Footage:
-        """Return the footage of an edit of some frames. Only those are followed, and decide how a long clip is framed."""
+        """Return the footage for an edit of some frames. Only these are followed, and decide how a long clip is framed."""
         if self.is_still or is_edited.all() or not is_edited.any():
             return self
-        is_short = self.times[-1] - self.times[0] <= SHORT_CLIP
-        own = ((x, is_edited[x.first : x.first + len(x)]) for x in self.camera.shots)
-        return self._with([shot.only_where(rows, keeps_copies=is_short) for shot, rows in own])
+        is_short = self.times[-1] - self.times[0] <= _SHORT_CLIP_SECONDS
+        flags = np.split(is_edited, self.camera.cuts)
+        shots = zip(self.camera.shots, flags, strict=True)
+        return self._with([shot.only_where(rows, keeps_copies=is_short) for shot, rows in shots])
 
     def in_pieces(self) -> Footage:
         """Return the footage with a cut wherever an edit begins or ends."""
@@ -92,7 +105,7 @@ def moments_of(
 
 @dataclass(frozen=True)
 class _StoredPart:
-    """The footage of a part of a file in the store, for each size at which it was read: the camera depends on that."""
+    """Keeps the footage of a part of a file in the store. The result depends on the size at which the frames were read."""
 
     clip: StoredClip
     info: VideoInfo
@@ -118,14 +131,14 @@ class _StoredPart:
 
 
 class FootageReader:
-    """Decodes a part as often as it is asked to, and measures it the first time.
+    """Decodes a part of a video as often as it is asked to, and analyses it the first time.
 
     Args:
-        decode: yields the frames, at least one, with at most so many pixels a side. Given rows, it yields only those.
+        decode: given the largest side in pixels and some rows, or None for all, yields at least one frame.
         pixel_aspect: width of a pixel divided by its height.
-        is_still: whether all frames show the same picture.
+        is_still: whether all frames show the same image.
         footage: what an earlier reading found.
-        stored: keeps that for other readers.
+        stored: keeps the footage for other readers.
     """
 
     def __init__(
@@ -150,7 +163,7 @@ class FootageReader:
         return self.footage.mattes if self.footage else self._mattes
 
     def recall(self, side: int | None) -> Footage | None:
-        """Return what :meth:`read` would, or None if that has to decode."""
+        """Return the footage if it is known or stored, and otherwise None."""
         if self.footage is None and self._stored is not None:
             self.footage = self._stored.load(side, self._mattes)
         return self.footage
@@ -177,16 +190,15 @@ class FootageReader:
             self._stored.save(side, self.footage)
 
     def pictures(self, side: int | None, rows: range) -> Iterator[np.ndarray]:
-        """Decode some of the frames, which are counted from the first."""
         return (frame.rgb for frame in self._decode(side, rows))
 
     def scenes(self, side: int | None, rows: range) -> Iterator[np.ndarray]:
-        """Decode some frames to follow something through them: without their fades and flashes."""
+        """Decode some frames for tracking, with their fades undone and their flashes replaced."""
         slates = islice(self.read(side).slates(), rows.start, None)
-        return _unspoilt(zip(slates, self.pictures(side, rows), strict=False))
+        return _clear_frames(zip(slates, self.pictures(side, rows), strict=False))
 
     def read(self, side: int | None) -> Footage:
-        """Return the footage, and decode it first unless that was done."""
+        """Return the footage. Unless it is known or stored, this decodes all frames."""
         if self.recall(side) is None:
             deque(self.frames(side), 0)
         assert self.footage is not None
@@ -196,7 +208,7 @@ class FootageReader:
 def footage_reader(
     info: VideoInfo, first: int, stop: int | None, models: str, known: Footage | None = None
 ) -> FootageReader:
-    """Return the reader of a part of a file, with the mattes of some models. What it finds is kept in the store."""
+    """Return the reader of a part of a file, which parses with the given pack of models and uses the store."""
 
     def decode(side: int | None, rows: range | None) -> Iterator[VideoFrame]:
         part = (first, stop) if rows is None else (first + rows.start, first + rows.stop)
@@ -235,7 +247,12 @@ def no_frame(video: Path, start: object) -> MediaError:
 
 @dataclass(frozen=True)
 class Slate:
-    """A frame of the video before it is looked at. It is hidden if something spoils it, and wanted if its mattes are."""
+    """What is known of a frame before its pixels are analysed.
+
+    Args:
+        is_hidden: whether a flash or a dissolve hides the scene.
+        is_wanted: whether its mattes are needed.
+    """
 
     number: int
     shot: int = 0
@@ -246,14 +263,14 @@ class Slate:
 
 @dataclass(frozen=True, eq=False)
 class Seen:
-    """A frame of the source, which no effect has touched, and the mattes of the picture between its bars."""
+    """An unedited frame, and the mattes of the image between its bars."""
 
     picture: np.ndarray
     mattes: Mattes | None = None
     stage: Stage = AS_FILMED
 
     def layers(self) -> Layers:
-        """Enlarge the mattes to the picture between the bars. They are too large to keep with every frame."""
+        """Enlarge the mattes to the image between the bars. They are too large to keep with every frame."""
         assert self.mattes is not None
         scene = self.stage.unfaded(self.stage.inside(self.picture))
         return self.mattes.layers(np.multiply(scene, np.float32(1 / 255)))
@@ -266,26 +283,26 @@ class Seen:
 
 
 def seen_along(
-    source: MatteSource, pictures: Iterable[np.ndarray], slates: Iterable[Slate] | None = None
+    source: MatteSource, images: Iterable[np.ndarray], slates: Iterable[Slate] | None = None
 ) -> Iterator[Seen]:
     """Give frames their mattes, shot by shot: parse, propagate, fit the outlines, and steady them. A few are read ahead.
 
     Args:
-        slates: by default the pictures are one shot, without bars.
+        slates: by default the frames are one shot, without bars.
     """
-    frames = zip(map(Slate, count()) if slates is None else slates, pictures, strict=False)
+    frames = zip(map(Slate, count()) if slates is None else slates, images, strict=False)
     trackers: dict[int, FigureTracker] = {}
-    for (shot, is_wanted, _), run in groupby(enumerate(frames), _run_of):
-        own = (frame for _, frame in run)
+    for (shot, is_wanted, _), numbered in groupby(enumerate(frames), _run_key):
+        run = (frame for _, frame in numbered)
         if is_wanted:
             trackers = {shot: trackers.get(shot) or FigureTracker()}
-            yield from _steadied(_through_fades(_parsed(source, own, trackers[shot])))
+            yield from _steady_outlines(_mend_fades(_parse_run(source, run, trackers[shot])))
         else:
-            yield from (Seen(picture, None, slate.stage) for slate, picture in own)
+            yield from (Seen(image, None, slate.stage) for slate, image in run)
 
 
 def seen_roughly(footage: Footage) -> Iterator[Seen]:
-    """Yield for each frame the nearest of the small copies by which its shot is framed, with rough mattes. No frame is read."""
+    """Yield for each frame the nearest small copy of its shot, with rough mattes. No frame is decoded."""
     for shot in footage.camera.shots:
         views, seen = np.array(shot.views), {}
         for frame in range(len(shot)):
@@ -296,72 +313,73 @@ def seen_roughly(footage: Footage) -> Iterator[Seen]:
             yield seen[view]
 
 
-def _run_of(frame: tuple[int, tuple[Slate, np.ndarray]]) -> tuple[int, bool, int]:
-    """Return what successive frames share if their mattes are found together."""
+def _run_key(frame: tuple[int, tuple[Slate, np.ndarray]]) -> tuple[int, bool, int]:
+    """Return a key that is the same for consecutive frames whose mattes are found together."""
     row, (slate, _) = frame
     return slate.shot, slate.is_wanted, slate.number - row
 
 
-def _unspoilt(frames: Iterable[tuple[Slate, np.ndarray]]) -> Iterator[np.ndarray]:
-    """Yield each frame without its fade. For a hidden one, yield the clear one before it in its shot, or else the one after."""
+def _clear_frames(frames: Iterable[tuple[Slate, np.ndarray]]) -> Iterator[np.ndarray]:
+    """Yield each frame without its fade. A hidden frame is replaced by the last clear one of its shot, or the next."""
     for _, shot in groupby(frames, lambda frame: frame[0].shot):
         scene, leading = None, []
-        for slate, picture in shot:
+        for slate, image in shot:
             if not slate.is_hidden:
-                scene = slate.stage.unfaded(picture)
+                scene = slate.stage.unfaded(image)
             if scene is None:
-                leading.append(slate.stage.unfaded(picture))
+                leading.append(slate.stage.unfaded(image))
             else:
                 yield from [scene] * (len(leading) + 1)
                 leading.clear()
         yield from leading
 
 
-class _Parsed(NamedTuple):
+class _ParsedFrame(NamedTuple):
     picture: np.ndarray
     stage: Stage
     mattes: Mattes
     outlines: FittedOutlines
 
-    def lend_scenery(self, faint: _Parsed) -> _Parsed:
-        """Return a neighbouring frame with the scenery of this one."""
-        mattes = faint.mattes.with_scenery(
-            faint.outlines.picture, self.mattes, self.outlines.picture
-        )
+    def lend_scenery(self, faint: _ParsedFrame) -> _ParsedFrame:
+        """Return a faint neighbouring frame with the scenery of this frame."""
+        images = faint.outlines.picture, self.outlines.picture
+        mattes = faint.mattes.with_scenery_of(self.mattes, *images)
         outlines = replace(faint.outlines, probabilities=mattes.parts)
         return faint._replace(mattes=mattes, outlines=outlines)
 
 
-def _parsed(
+def _parse_run(
     source: MatteSource, frames: Iterator[tuple[Slate, np.ndarray]], tracker: FigureTracker
-) -> Iterator[_Parsed]:
+) -> Iterator[_ParsedFrame]:
+    """Parse consecutive frames of one shot. The source reads ahead, so the frames wait in queues for their mattes."""
     waiting: deque[tuple[Slate, np.ndarray]] = deque()
     scenes: deque[np.ndarray] = deque()
 
     def read() -> Iterator[np.ndarray]:
-        for scene in _unspoilt(waiting.append(frame) or frame for frame in chain([first], frames)):
+        noted = (waiting.append(frame) or frame for frame in chain([first], frames))
+        for scene in _clear_frames(noted):
             scenes.append(waiting[-1][0].stage.inside(scene))
             yield scenes[-1]
 
     first = next(frames)
     for mattes in source.follow(read(), first[0].number, tracker):
-        slate, picture = waiting.popleft()
+        slate, image = waiting.popleft()
         outlines = FittedOutlines(mattes.parts, scenes.popleft(), mattes.figures or ())
-        yield _Parsed(picture, slate.stage, mattes, outlines)
+        yield _ParsedFrame(image, slate.stage, mattes, outlines)
 
 
-def _through_fades(frames: Iterable[_Parsed]) -> Iterator[_Parsed]:
+def _mend_fades(frames: Iterable[_ParsedFrame]) -> Iterator[_ParsedFrame]:
     """Carry the scenery from the clear end of a fade to its faint frames, whose textures compression has erased."""
-    rising: list[_Parsed] = []
+    rising: list[_ParsedFrame] = []
 
-    def release() -> list[_Parsed]:
-        mended = list(accumulate(reversed(rising), _Parsed.lend_scenery))
+    def release() -> list[_ParsedFrame]:
+        mended = list(accumulate(reversed(rising), _ParsedFrame.lend_scenery))
         rising.clear()
         return mended[::-1]
 
     before = None
     for frame in frames:
-        is_faint = FAINTEST <= frame.stage.shown < CLEAR
+        is_faint = FAINTEST <= frame.stage.shown < CLEAR_OPACITY
         if is_faint and before and frame.stage.shown < before.stage.shown:
             yield from release()
             yield (before := before.lend_scenery(frame))
@@ -372,16 +390,15 @@ def _through_fades(frames: Iterable[_Parsed]) -> Iterator[_Parsed]:
     yield from release()
 
 
-def _steadied(frames: Iterator[_Parsed]) -> Iterator[Seen]:
-    before = None
-    now = next(frames, None)
-    while now is not None:
-        after = next(frames, None)
+def _steady_outlines(frames: Iterable[_ParsedFrame]) -> Iterator[Seen]:
+    previous = None
+    for frame, following in pairwise(chain(frames, [None])):
+        assert frame is not None
         neighbours = []
-        if before and now.mattes.flow is not None:
-            neighbours.append((before, now.mattes.flow))
-        if after and after.mattes.flow is not None:
-            neighbours.append((after.outlines, inverse_flow(after.mattes.flow)))
-        outlines = SteadyOutlines(now.outlines, neighbours)
-        yield Seen(now.picture, replace(now.mattes, outlines=outlines), now.stage)
-        before, now = now.outlines, after
+        if previous and frame.mattes.flow is not None:
+            neighbours.append((previous, frame.mattes.flow))
+        if following and following.mattes.flow is not None:
+            neighbours.append((following.outlines, inverse_flow(following.mattes.flow)))
+        outlines = SteadyOutlines(frame.outlines, neighbours)
+        yield Seen(frame.picture, replace(frame.mattes, outlines=outlines), frame.stage)
+        previous = frame.outlines

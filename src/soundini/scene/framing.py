@@ -1,4 +1,7 @@
-"""Decide once what kind of shot something is. Masks, effects, materials and sampling all read this."""
+"""Classify a shot as wide, a portrait or a tabletop, from the scene parser's view of a few frames.
+
+Masks, effects, materials and sampling all read this one decision. A part is a class of the parser, such as sky or person.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -7,28 +10,32 @@ from typing import Literal
 import numpy as np
 
 from soundini.base.runs import runs
-from soundini.scene.figures import depths_in, pieces
+from soundini.scene.figures import distance_to_edge, pieces
 from soundini.scene.ground import GROUND
 from soundini.scene.parts import LIVING, PARTS, total_share
 
-_MOSTLY = 0.65
-"""Share of the parsed frames of a shot that must show a portrait."""
-_LEAST_SUBJECT, _FILLING = 0.07, 0.3
-"""Share of the frame that the subject of a portrait fills, and from which it is one even with the floor all around it."""
-_LEAST_RADIUS, _CUT = 0.1, 0.2
-"""Radius of a disc that fits into it, and the width at which the frame's bottom cuts it, in shorter sides. Legs are thinner."""
-_LEDGE = 0.85
-"""Row down to which a large subject is at least twice that wide, if grass or a cushion hides the rest, in frame heights."""
-_PROMINENT = 0.25
-"""Frame heights by which its head rises above what is beside it."""
-_RAGGED = 2.3
-"""Length of the figures' outline, in the frame's width plus height, from which those along its top are a crowd behind."""
-_CLUTTERED = 0.42
-"""Share of a tabletop from which its things and figures would hide a fire wherever it stood."""
-_SUBJECT, _WIDEST = 0.03, 0.7
-"""Least share of the frame that a subject covers, and the largest share of the frame's width. Wider figures are a crowd."""
-_FOOTING, _VEHICLE = 0.1, 0.008
-"""Shares of the frame from which land or water, and from which a vehicle, can carry a fire."""
+_MIN_PORTRAIT_FRAMES = 0.65
+"""Fraction of the parsed frames that must show a portrait."""
+_MIN_TORSO_RADIUS = 0.1
+"""Radius of a disc that fits into the subject of a portrait, as a fraction of the frame's shorter side."""
+_MIN_CUT_WIDTH = 0.2
+"""Width at which the frame's bottom cuts that subject, in the same unit. Legs are thinner."""
+_LEDGE_ROW = 0.85
+"""Row, in frame heights, at which a subject must still be wide if grass or a cushion hides the rest."""
+_MIN_HEAD_RISE = 0.25
+"""Frame heights by which the subject rises above the figures beside it."""
+_CROWD_OUTLINE_LENGTH = 2.3
+"""Length of the figures' outline, relative to the frame's width plus height, above which they may be a crowd."""
+_MAX_SUBJECT_WIDTH = 0.7
+"""Fraction of the frame's width. Wider figures are a crowd."""
+
+# Areas are fractions of the frame.
+_MIN_SUBJECT_AREA = 0.03
+_MIN_PORTRAIT_AREA = 0.07
+_FILLING_AREA = 0.3  # such a subject makes a portrait even with floor all around it
+_CLUTTERED_AREA = 0.42  # so many things on a table would hide a fire wherever it stood
+_MIN_FOOTING_AREA = 0.1  # of land or water, to carry a fire
+_MIN_VEHICLE_AREA = 0.008  # to carry a fire
 
 
 @dataclass(frozen=True, eq=False)
@@ -49,16 +56,16 @@ class Framing:
     ledge: float = 1.0
 
     @classmethod
-    def of(cls, glimpses: Sequence[np.ndarray], *, is_tabletop: bool = False) -> Framing:
-        """Frame a shot by the parts in some of its frames, each ``[10, h, w]``."""
-        ledges, are_cut = (np.array([*map(x, glimpses)]) for x in (_find_ledge, _shows_portrait))
-        is_portrait = np.mean(are_cut | (ledges < 1)) > _MOSTLY
-        shares = np.mean([(each > 0.5).mean((1, 2)) for each in glimpses], 0)
+    def of(cls, parses: Sequence[np.ndarray], *, is_tabletop: bool = False) -> Framing:
+        """Classify a shot by the probabilities of the parts in some of its frames, each ``[10, h, w]``."""
+        ledges, are_cut = (np.array([*map(x, parses)]) for x in (_find_ledge, _shows_portrait))
+        is_portrait = np.mean(are_cut | (ledges < 1)) > _MIN_PORTRAIT_FRAMES
+        shares = np.mean([(each > 0.5).mean((1, 2)) for each in parses], 0)
         return cls(
             "tabletop" if is_tabletop else "portrait" if is_portrait else "wide",
             dict(zip(PARTS, shares.tolist(), strict=True)),
-            np.mean([total_share(each, *LIVING) for each in glimpses], 0),
-            1.0 if are_cut.mean() > _MOSTLY else round(float(ledges.min()), 3),
+            np.mean([total_share(each, *LIVING) for each in parses], 0),
+            1.0 if are_cut.mean() > _MIN_PORTRAIT_FRAMES else round(float(ledges.min()), 3),
         )
 
     def share(self, *parts: str) -> float:
@@ -70,50 +77,59 @@ class Framing:
 
     @property
     def has_subject(self) -> bool:
-        """Whether it shows people or animals that are large enough to be what it is about. A crowd fills its width."""
-        return self.share(*LIVING) > _SUBJECT and (self.subject.max(0) > 0.5).mean() < _WIDEST
+        """Whether the shot shows people or animals that are large enough to be its subject, and are no crowd."""
+        width = (self.subject.max(0) > 0.5).mean()
+        return self.share(*LIVING) > _MIN_SUBJECT_AREA and width < _MAX_SUBJECT_WIDTH
 
     @property
     def has_footing(self) -> bool:
-        """Whether it shows something on which a fire could stand, and be seen."""
-        if self.kind == "tabletop" and self.share("other", *LIVING) > _CLUTTERED:
+        """Whether the shot shows something on which a fire could stand and be seen."""
+        if self.kind == "tabletop" and self.share("other", *LIVING) > _CLUTTERED_AREA:
             return False
-        carries = max(self.share("ground", "plants", "mountain"), self.share("water")) >= _FOOTING
-        return not self.is_portrait and (carries or self.share("vehicle") >= _VEHICLE)
+        footing = max(self.share("ground", "plants", "mountain"), self.share("water"))
+        carries = footing >= _MIN_FOOTING_AREA or self.share("vehicle") >= _MIN_VEHICLE_AREA
+        return carries and not self.is_portrait
 
     @property
     def close_up(self) -> float:
-        """How little the rows on which things end say about their depth: 1 in a portrait, and 0 with enough ground."""
+        """How unreliable the lowest row of a figure is as its depth: 1 in a portrait, and 0 with enough ground."""
         return 1.0 if self.is_portrait else float(np.clip(1.8 - 12 * self.share(*GROUND), 0, 1))
 
 
 def _shows_portrait(parts: np.ndarray) -> bool:
-    """Leave out a whole body, which would float before a new background, a crowd, and what is small and seen from above."""
+    """Return whether the frame's bottom cuts a large person or animal.
+
+    A whole body does not count: it would float before a new background. Nor does a crowd, or a small figure seen from above.
+    """
     living = total_share(parts, *LIVING) > 0.5
     side, cut = min(living.shape), [each for each in pieces(living) if each[-2].any()]
     if not cut:
         return False
     subject, floor_above = cut[0], total_share(parts, *GROUND)[: len(living) // 4].mean()
-    if floor_above > 0.4 and subject.mean() < _FILLING:
+    if floor_above > 0.4 and subject.mean() < _FILLING_AREA:
         return False
-    is_near = subject.mean() > _LEAST_SUBJECT and depths_in(subject).max() > _LEAST_RADIUS * side
-    is_cut = subject[-2].sum() > _CUT * side and 2 * np.sum(cut) > living.sum()
+    has_torso = distance_to_edge(subject).max() > _MIN_TORSO_RADIUS * side
+    is_near = has_torso and subject.mean() > _MIN_PORTRAIT_AREA
+    is_cut = subject[-2].sum() > _MIN_CUT_WIDTH * side and 2 * np.sum(cut) > living.sum()
     heights = np.maximum.accumulate(living, 0).mean(0)
-    stands_out = heights.max() > 0.9 or heights.max() - np.quantile(heights, 0.15) > _PROMINENT
+    stands_out = heights.max() > 0.9 or heights.max() - np.quantile(heights, 0.15) > _MIN_HEAD_RISE
     is_pet = total_share(parts, "animal")[subject].mean() > 0.5
     outline = sum(np.diff(living, axis=axis).sum() for axis in (0, 1)) / sum(living.shape)
-    is_crowded = outline > _RAGGED and living[: len(living) // 8].mean() > 0.4
+    is_crowded = outline > _CROWD_OUTLINE_LENGTH and living[: len(living) // 8].mean() > 0.4
     return bool(is_near and is_cut and (stands_out or is_pet) and not is_crowded)
 
 
 def _find_ledge(parts: np.ndarray) -> float:
-    """Return where a figure that fills the frame ends in one broad edge just above its bottom, as no legs do; or else 1."""
+    """Return the row, in frame heights, where a large figure ends in one broad edge just above the frame's bottom.
+
+    Legs make no such edge. Without a ledge, return 1.
+    """
     figure = next(iter(pieces(total_share(parts, *LIVING) > 0.5)), None)
-    if figure is None or figure.mean() < _FILLING:
+    if figure is None or figure.mean() < _FILLING_AREA:
         return 1.0
-    widths, row = figure.sum(1) / min(figure.shape), round(_LEDGE * (len(figure) - 1))
+    widths, row = figure.sum(1) / min(figure.shape), round(_LEDGE_ROW * (len(figure) - 1))
     broadest = max((stop - first for first, stop in runs(figure[row])), default=0)
-    if broadest <= 2 * _CUT * min(figure.shape) or widths[-2] > _CUT:
+    if broadest <= 2 * _MIN_CUT_WIDTH * min(figure.shape) or widths[-2] > _MIN_CUT_WIDTH:
         return 1.0
-    ledge = np.flatnonzero(widths > _CUT)[-1] / len(figure)
+    ledge = np.flatnonzero(widths > _MIN_CUT_WIDTH)[-1] / len(figure)
     return float(ledge) if _shows_portrait(parts[:, : row + 2]) else 1.0

@@ -1,6 +1,7 @@
-"""The network of the large parser: DINOv2 (Oquab et al., arXiv 2304.07193), frozen, and a small head.
+"""Run the network of the large scene parser: a frozen DINOv2 (Oquab et al., arXiv 2304.07193), and a small head.
 
-The head is trained as ``Head`` of ``bench/train_large_parser.py``.
+The head gives each patch a class, and each of the patch's 4 x 4 output pixels an offset to the point whose class it takes.
+It is trained as ``Head`` of ``bench/train_large_parser.py``.
 """
 
 from collections.abc import Mapping, Sequence
@@ -21,24 +22,22 @@ from soundini.models.store import LARGE_PARSER
 from soundini.scene.parts import FOREGROUND, PARTS
 
 CLASSES = (*PARTS, "table", "portable")
-"""What the head tells apart. Portable things are bags, toys, cups and the like."""
+"""The classes of the head. Portable things are bags, toys, cups and the like."""
 IS_FIGURE = np.isin(CLASSES, FOREGROUND)
-
-PATCH = 14
-PATCHES = 576
-"""Approximate number of patches of a picture."""
-PLACES = 4
-"""Places along a side of a patch. Each takes its class from a point nearby."""
-HEAD_WIDTH = 64
 LAYERS = (3, 9, 12)
 """The layers whose features the head reads."""
-TEMPERATURE = 0.04
-KIND_TEMPERATURE = 0.12
-"""Temperatures of the softmax by which similar patches vote on a class, and on the kind of a figure.
+PATCHES = 576
+"""Approximate number of patches of an image."""
 
-If both were as high as the second, the scenery would outvote a small figure."""
-KEPT = 12
-"""Pictures whose patches stay in memory, at 1 MB each. The glimpses of a shot are among the views of its survey."""
+_PATCH_SIDE = 14
+_UPSAMPLING = 4
+_ATTENTION_HEAD_WIDTH = 64
+_CLASS_TEMPERATURE = 0.04
+"""Temperature of the softmax by which similar patches vote on a class. At a higher one, scenery outvotes small figures."""
+_KIND_TEMPERATURE = 0.12
+"""The same for the vote on whether a figure is a person, an animal or a vehicle."""
+_CACHED_IMAGES = 32
+"""Encoded images that stay in memory, at up to 1 MB each. Several steps of an edit parse the same copies of a shot."""
 _NORM_EPS = 1e-6
 _MEAN = np.array([0.485, 0.456, 0.406], np.float32)
 _DEVIATION = np.array([0.229, 0.224, 0.225], np.float32)
@@ -53,10 +52,9 @@ def _build_encoder(weights: Mapping[str, np.ndarray]) -> Network:
         projections = [f"{layer}.attention.{name}" for name in PROJECTIONS.values()]
         gains = [weights[f"{layer}.layer_scale{branch}.lambda1"] for branch in (1, 2)]
         x = graph.layer_norm(states[-1], f"{layer}.norm1", _NORM_EPS)
-        x = graph.attention(x, projections, HEAD_WIDTH)
-        attended = graph.add(
-            states[-1], graph.linear(x, f"{layer}.attention.output.dense", gains[0])
-        )
+        x = graph.attention(x, projections, _ATTENTION_HEAD_WIDTH)
+        x = graph.linear(x, f"{layer}.attention.output.dense", gains[0])
+        attended = graph.add(states[-1], x)
         x = graph.layer_norm(attended, f"{layer}.norm2", _NORM_EPS)
         x = graph.gelu(graph.linear(x, f"{layer}.mlp.fc1"))
         states.append(graph.add(attended, graph.linear(x, f"{layer}.mlp.fc2", gains[1])))
@@ -75,12 +73,12 @@ class Backbone:
             positions = positions + weights["embeddings.patch_embeddings.projection.bias"]
             self._positions = positions.reshape(isqrt(len(positions)), -1, WIDTH)
 
-    def __call__(self, picture: np.ndarray, patches: int = PATCHES) -> np.ndarray:
-        """Encode a ``uint8`` picture of any size as ``[3 * WIDTH, rows, columns]``."""
-        scale = sqrt(patches / (picture.shape[0] * picture.shape[1]))
-        rows, columns = (max(1, round(side * scale)) for side in picture.shape[:2])
-        small = shrink(picture, (columns * PATCH, rows * PATCH)).astype(np.float32) / 255
-        pixels = ((small - _MEAN) / _DEVIATION).reshape(rows, PATCH, columns, PATCH, 3)
+    def __call__(self, image: np.ndarray, patches: int = PATCHES) -> np.ndarray:
+        """Encode a ``uint8`` image of any size as ``[3 * WIDTH, rows, columns]``."""
+        scale = sqrt(patches / (image.shape[0] * image.shape[1]))
+        rows, columns = (max(1, round(side * scale)) for side in image.shape[:2])
+        small = shrink(image, (columns * _PATCH_SIDE, rows * _PATCH_SIDE)).astype(np.float32) / 255
+        pixels = ((small - _MEAN) / _DEVIATION).reshape(rows, _PATCH_SIDE, columns, _PATCH_SIDE, 3)
         tokens = pixels.transpose(0, 2, 4, 1, 3).reshape(rows * columns, -1) @ self._projection
         unit = np.eye(len(self._positions), dtype=np.float32)
         down, across = (
@@ -95,12 +93,12 @@ class Backbone:
 
 
 class Patches(NamedTuple):
-    """What is seen in one picture, each ``[channels, rows, columns]``.
+    """The encoding of one image. Each field is ``[channels, rows, columns]``.
 
     Args:
-        keys: features of unit length, by which patches are similar.
-        logits: log probabilities of each patch by itself.
-        shifts: from where each place takes its class, in patches to the right and down.
+        keys: features of unit length, whose products measure how similar two patches are.
+        logits: log probabilities of the classes of each patch, before any vote.
+        shifts: the offset of each output pixel, in patches to the right and down.
     """
 
     keys: np.ndarray
@@ -121,38 +119,40 @@ class LargeNetwork:
             hidden = graph.gelu(graph.conv(graph.input, "shift.0", pads=(0, 0, 0, 0)))
             self._shift = Network(graph, graph.conv(hidden, "shift.2"))
         # A cache of a bound method would keep the network alive until the next garbage collection.
-        self._encoded = lru_cache(KEPT)(partial(LargeNetwork._encode, proxy(self)))
+        self._encoded = lru_cache(_CACHED_IMAGES)(partial(LargeNetwork._encode, proxy(self)))
 
-    def encode(self, picture: np.ndarray, patches: int = PATCHES) -> Patches:
-        return self._encoded(picture.tobytes(), picture.shape, patches)
+    def encode(self, image: np.ndarray, patches: int = PATCHES) -> Patches:
+        return self._encoded(image.tobytes(), image.shape, patches)
 
     def _encode(self, pixels: bytes, shape: tuple[int, ...], patches: int) -> Patches:
-        seen = self._backbone(np.frombuffer(pixels, np.uint8).reshape(shape), patches)
-        x = self._narrow(seen)
+        features = self._backbone(np.frombuffer(pixels, np.uint8).reshape(shape), patches)
+        x = self._narrow(features)
         shifts = np.tanh(self._shift(np.pad(x, ((0, 0), (1, 1), (1, 1)), "edge")))
-        keys = seen[-WIDTH:] / np.linalg.norm(seen[-WIDTH:], axis=0)
+        keys = features[-WIDTH:] / np.linalg.norm(features[-WIDTH:], axis=0)
         return Patches(keys, log_softmax(self._classify(x), 0), shifts)
 
-    def logits(self, own: Patches, others: Sequence[Patches] | None) -> np.ndarray:
-        """Return the logits of the places of a picture, ``[classes, PLACES * rows, PLACES * columns]``.
+    def logits(self, patches: Patches, others: Sequence[Patches] | None) -> np.ndarray:
+        """Return the upsampled logits of an image, ``[classes, 4 * rows, 4 * columns]``.
 
         Args:
-            others: pictures of the same shot. Each patch takes the votes of similar ones, there and in its own picture, so
-                a thing is the same all over and in every frame. With None, no patch votes.
+            others: images of the same shot. Similar patches there and in the image itself vote on each patch's class, so a
+                thing has one class all over and in every frame. With None, there is no vote.
         """
-        coarse = own.logits if others is None else _voted(own, others)
+        coarse = patches.logits if others is None else _vote(patches, others)
         rows, columns = coarse.shape[1:]
-        shifts = own.shifts.reshape(2, PLACES, PLACES, rows, columns).transpose(0, 3, 1, 4, 2)
-        places = np.indices((PLACES * rows, PLACES * columns), np.float32)[::-1]
-        x, y = (places + 0.5) / PLACES - 0.5 + shifts.reshape(places.shape)
+        shifts = patches.shifts.reshape(2, _UPSAMPLING, _UPSAMPLING, rows, columns)
+        shifts = shifts.transpose(0, 3, 1, 4, 2)
+        places = np.indices((_UPSAMPLING * rows, _UPSAMPLING * columns), np.float32)[::-1]
+        x, y = (places + 0.5) / _UPSAMPLING - 0.5 + shifts.reshape(places.shape)
         return np.stack([read(each, y, x) for each in coarse])
 
 
-def _voted(own: Patches, others: Sequence[Patches]) -> np.ndarray:
-    keys = [each.keys.reshape(WIDTH, -1) for each in (own, *others)]
-    votes = np.concatenate([each.logits.reshape(len(CLASSES), -1) for each in (own, *others)], 1)
+def _vote(patches: Patches, others: Sequence[Patches]) -> np.ndarray:
+    voters = patches, *others
+    keys = [each.keys.reshape(WIDTH, -1) for each in voters]
+    votes = np.concatenate([each.logits.reshape(len(CLASSES), -1) for each in voters], 1)
     similarity = np.concatenate(keys, 1).T @ keys[0]
-    logits = votes @ softmax(similarity / TEMPERATURE, 0)
-    kinds = votes[IS_FIGURE] @ softmax(similarity / KIND_TEMPERATURE, 0)
+    logits = votes @ softmax(similarity / _CLASS_TEMPERATURE, 0)
+    kinds = votes[IS_FIGURE] @ softmax(similarity / _KIND_TEMPERATURE, 0)
     logits[IS_FIGURE] = log_softmax(kinds, 0) + np.logaddexp.reduce(logits[IS_FIGURE])
-    return logits.reshape(own.logits.shape)
+    return logits.reshape(patches.logits.shape)

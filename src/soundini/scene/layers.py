@@ -1,22 +1,21 @@
-"""The parts of a frame, such as sky, ground and people, with edges as sharp as in the picture."""
+"""Enlarge the parts of a frame, such as sky, ground and people, to mattes with edges as sharp as the frame's.
+
+Effects and the compositor ask :class:`Layers` for these mattes, and for what hides what. A figure is a person, an animal or a
+vehicle. An *exact* figure brings its own matte, from SAM or from the user, which replaces the parser's.
+"""
 
 from dataclasses import dataclass, field
-from functools import cached_property, reduce
+from functools import cached_property, partial, reduce
 
 import cv2
 import numpy as np
 
 from soundini.base.pixels import blur, grey, smoothstep
 from soundini.base.resize import Pyramid, shrink, size_within
-from soundini.scene.figures import FIGURE_SHARE, THING, Figure
-from soundini.scene.ground import (
-    GROUND,
-    GROUND_SIDE,
-    ground_alpha,
-    ground_odds,
-)
+from soundini.scene.figures import FIGURE_SHARE, THING, Figure, label_areas
+from soundini.scene.ground import GROUND, GROUND_SIDE, ground_alpha, ground_odds
 from soundini.scene.outlines import (
-    ABSENT,
+    ABSENT_PROBABILITY,
     FIT_SIDE,
     FittedOutlines,
     Outlines,
@@ -25,31 +24,21 @@ from soundini.scene.outlines import (
 )
 from soundini.scene.parts import FOREGROUND, LIVING, PARTS, total_share
 
-FOREGROUND_COLUMNS = 480
-"""Approximate number of columns of :attr:`Layers.foreground`."""
-
 BESIDE = (-25 / 540, -10 / 540)
-"""Frame heights from a row to the feet of a figure, between which it comes to stand in front of what is on that row."""
-
-SPECK = (0.015, 0.04)
-"""Areas, relative to the largest figure, below which a piece of the matte is dropped, and above which it is kept."""
-
-SURE_FIGURE = (0.8, 1.0)
-"""Shares of figures between which the ground keeps off, whatever their fitted outlines say."""
-
+"""Distances from a row down to a figure's feet, in frame heights, over which the figure moves in front of that row."""
 SQUARE = np.ones((5, 5), np.uint8)
 
-FILTER_SIDE = 9
+_FOREGROUND_COLUMNS = 480
+_SPECK_AREA_RAMP = (0.015, 0.04)
+"""A piece of the matte is dropped below the first area and kept above the second. Both are relative to the largest figure."""
+_CERTAIN_FIGURE_RAMP = (0.8, 1.0)
+"""Probabilities of a figure over which the ground gives way, whatever the fitted outlines say."""
+_FIGURE_ALPHA_RAMP = (0.33, 0.67)
+"""Fitted probabilities over which a figure's alpha rises from 0 to 1."""
+_FILTER_SIDE = 9
 """Side of the guided filter's window, in the pixels of fitted outlines."""
-
-FIGURE_FILTER_SIDE = 3
-"""The same for figures, whose hands and feet a wider window would blur."""
-
-FLAT_VARIANCE = 1e-3
-"""Variance of the luminance below which the guided filter sees no edge."""
-
-MATTE_RAMP = (0.33, 0.67)
-"""Fitted probabilities between which a figure's alpha rises from 0 to 1."""
+_FIGURE_FILTER_SIDE = 3
+"""A wider window would blur hands and feet."""
 
 
 @dataclass(frozen=True)
@@ -58,12 +47,12 @@ class Foreground:
 
     Args:
         labels: number of the figure at each place, or 0 for none.
-        top: first row of each figure, in pixels of the picture.
+        top: first row of each figure, in pixels of the image.
         bottom: row on which each figure stands. It is below a figure that is in the air.
         last: last row of each figure.
 
     Shape:
-        ``labels``: ``[H, w]``, with every :attr:`Layers.step`-th column of the picture; the others: ``[N]``.
+        ``labels``: ``[H, w]``, with every :attr:`Layers.step`-th column of the image; the others: ``[N]``.
     """
 
     labels: np.ndarray
@@ -74,13 +63,13 @@ class Foreground:
 
 @dataclass(frozen=True)
 class Layers:
-    """The parts of a frame, fitted to the edges of the picture.
+    """The parts of a frame, fitted to the edges of the image.
 
     Args:
         shares: share of each of :data:`PARTS` at each pixel, in [0, 1]. The shares of a pixel sum to 1.
         picture: the frame, in [0, 1].
-        figures: those of the shot. Without them, each connected piece stands on its own lowest row.
-        outlines: those of the shot. Without them, they are fitted to this picture alone.
+        figures: as tracked through the shot. Without them, each connected piece stands on its own lowest row.
+        outlines: as smoothed over neighbouring frames. Without them, they are fitted to this frame only.
         ground_logits: SAM's outline of the ground, of any size, if it was followed.
 
     Shape:
@@ -112,10 +101,9 @@ class Layers:
         odds = ground_odds(self.shares, outline, self.ground_logits)
         height, width = size_within(self.picture.shape, GROUND_SIDE)
         # By its colour, a white dog on concrete is ground.
-        sure = smoothstep(
-            shrink(total_share(self.shares, *FOREGROUND), self.front.shape[::-1]), *SURE_FIGURE
-        )
-        return ground_alpha(odds, self.pyramid.shrunk((width, height)), cv2.max(self.front, sure))
+        parsed = shrink(total_share(self.shares, *FOREGROUND), self.front.shape[::-1])
+        front = cv2.max(self.front, smoothstep(parsed, *_CERTAIN_FIGURE_RAMP))
+        return ground_alpha(odds, self.pyramid.shrunk((width, height)), front)
 
     @cached_property
     def front(self) -> np.ndarray:
@@ -124,17 +112,17 @@ class Layers:
 
     @cached_property
     def background(self) -> np.ndarray:
-        """Where a new background shows: all but :attr:`front`, of which specks that are not exact go too."""
+        """Alpha of a new background: everything but :attr:`front`. It also covers specks of the parser's matte."""
         small = shrink(self.front, self._small.shape[1::-1])
-        labels = cv2.connectedComponents((small > ABSENT).view(np.uint8))[1].astype(np.intp)
+        labels = label_areas(small > ABSENT_PROBABILITY)
         areas = np.bincount(labels.ravel(), small.ravel())
-        kept = smoothstep(areas / areas[1:].max(initial=1), *SPECK)
+        kept = smoothstep(areas / areas[1:].max(initial=1), *_SPECK_AREA_RAMP)
         kept = cv2.resize(cv2.dilate(kept.take(labels), SQUARE), self.front.shape[::-1])
         return 1 - reduce(cv2.max, (alpha for _, alpha in self._exact_figures), self.front * kept)
 
     @cached_property
     def pyramid(self) -> Pyramid:
-        """Smaller copies of the picture, which all effects of a frame share."""
+        """Smaller copies of the image, which all effects of a frame share."""
         return Pyramid(self.picture)
 
     @cached_property
@@ -145,7 +133,7 @@ class Layers:
     @property
     def step(self) -> int:
         """Step between the columns of :attr:`foreground`."""
-        return max(1, round(max(self.picture.shape[:2]) / FOREGROUND_COLUMNS))
+        return max(1, round(max(self.picture.shape[:2]) / _FOREGROUND_COLUMNS))
 
     @cached_property
     def foreground(self) -> Foreground:
@@ -207,7 +195,7 @@ class Layers:
 
     @cached_property
     def _exact(self) -> list[tuple[Figure, np.ndarray]]:
-        """The figures with exact mattes, the farthest first, and these at the size of the picture."""
+        """Each exact figure with its alpha at the size of the frame, the farthest first."""
         exact = sorted((f for f in self.figures or () if f.exact_part), key=lambda f: f.foot)
         return [(each, shrink(each.alpha, self.picture.shape[1::-1])) for each in exact]
 
@@ -229,48 +217,47 @@ class Layers:
         return grey(self.picture)
 
     def _enlarged(self, names: tuple[str, ...]) -> np.ndarray:
-        """Enlarge the outlines of some parts along the edges of the picture."""
+        """Enlarge the outlines of some parts along the edges of the image."""
         if (part := self._outlines(names)) is None:
             return np.zeros(self.picture.shape[:2], np.float32)
         part = shrink(part, self._small.shape[1::-1])
         if not are_figures(names):
-            return guided(part, self._small, self._light, FILTER_SIDE)
+            return guided(part, self._small, self._light, _FILTER_SIDE)
         box = surroundings(part)
-        low, high = MATTE_RAMP
+        low, high = _FIGURE_ALPHA_RAMP
         solid = (part[box] - low) / (high - low)
         matte = np.zeros(self.picture.shape[:2], np.float32)
         large = tuple(
             slice(round(each.start * scale), round(each.stop * scale))
             for each, scale in zip(box, np.divide(matte.shape, part.shape), strict=True)
         )
-        matte[large] = guided(solid, self._small[box], self._light[large], FIGURE_FILTER_SIDE)
+        matte[large] = guided(solid, self._small[box], self._light[large], _FIGURE_FILTER_SIDE)
         return matte
 
 
 def guided(
-    part: np.ndarray, small: np.ndarray, light: np.ndarray, side: int, flat: float = FLAT_VARIANCE
+    part: np.ndarray, small: np.ndarray, light: np.ndarray, side: int, flat: float = 1e-3
 ) -> np.ndarray:
-    """Enlarge a part of a small picture with the fast guided filter (He and Sun, arXiv 1505.00996).
+    """Enlarge a part of a small image with the fast guided filter (He and Sun, arXiv 1505.00996).
 
-    It makes the part locally a linear function of ``light``, the luminance of the large picture.
+    The filter makes the part locally a linear function of ``light``, the luminance of the large image.
+
+    Args:
+        flat: variance of the luminance below which the filter sees no edge.
     """
-    guide = grey(small)
-    mean, average = _local_mean(guide, side), _local_mean(part, side)
-    variance = _local_mean(guide * guide, side) - mean * mean + np.float32(flat)
-    slope = (_local_mean(guide * part, side) - mean * average) / variance
-    fitted = cv2.resize(_local_mean(average - slope * mean, side), light.shape[::-1])
-    cv2.accumulateProduct(cv2.resize(_local_mean(slope, side), light.shape[::-1]), light, fitted)
+    guide, local_mean = grey(small), partial(cv2.blur, ksize=(side, side))
+    mean, average = local_mean(guide), local_mean(part)
+    variance = local_mean(guide * guide) - mean * mean + np.float32(flat)
+    slope = (local_mean(guide * part) - mean * average) / variance
+    fitted = cv2.resize(local_mean(average - slope * mean), light.shape[::-1])
+    cv2.accumulateProduct(cv2.resize(local_mean(slope), light.shape[::-1]), light, fitted)
     return np.clip(fitted, 0, 1, out=fitted)
 
 
-def _local_mean(values: np.ndarray, side: int) -> np.ndarray:
-    return cv2.blur(values, (side, side))
-
-
 def bystanders(shares: np.ndarray, region: np.ndarray | None) -> tuple[str, ...]:
-    """Return the kinds of figure that can stand in front of an edit.
+    """Return the kinds of figure that can stand in front of an edit of some region.
 
-    A region is meant for the vehicles in it, and for its people and animals if they are most of it.
+    Vehicles in the region are edited with it. So are people and animals, if they make up most of the region.
     """
     if region is None:
         return FOREGROUND
@@ -279,8 +266,8 @@ def bystanders(shares: np.ndarray, region: np.ndarray | None) -> tuple[str, ...]
     return () if living > 0.5 * inside.sum() else LIVING
 
 
-def unknown(picture: np.ndarray) -> Layers:
+def unknown(image: np.ndarray) -> Layers:
     """Return layers with ``other`` everywhere."""
     shares = np.zeros((len(PARTS), 2, 2), np.float32)
     shares[-1] = 1
-    return Layers(shares, picture)
+    return Layers(shares, image)

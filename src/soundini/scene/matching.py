@@ -1,6 +1,7 @@
-"""Compare two frames: follow points from one to the other, and find the background's movement among theirs.
+"""Measure the camera's motion between two frames: track corners, and fit the background's motion to their moves.
 
-Points are complex numbers (right, down) in frame heights from the middle. So one product turns and scales them.
+Points and moves are complex numbers (right, down) in frame heights from the centre, so one product rotates and scales them.
+The *likeness* of two frames is the share of the texture that is found again.
 """
 
 from dataclasses import dataclass, field
@@ -10,40 +11,42 @@ import cv2
 import numpy as np
 
 from soundini.base.resize import shrink
-from soundini.scene.picture import BLACK, BLANK
+from soundini.scene.picture import BLACK_LEVEL, BLANK_DEVIATION
 
-PIXELS = 224 * 126
-"""Area at which frames are compared. Lengths below are pixels of that size."""
-SIDES = (48, 448)
-CELL = 12
-"""Side of the cells that give one point each."""
-WINDOW = 9
-"""Side of the patch that is followed around a point."""
-SURROUNDINGS = (15, 15)
-"""Area in which light and contrast are made equal, so that flashes and fades change nothing."""
-DETAIL = 32.0
-"""Mean deviation in grey levels that this gives a patch with texture."""
-CORNER = 0.002
-"""Smaller eigenvalue from which a point counts fully."""
-SAME_PATCH = (0.45, 0.7)
-"""Difference of two patches, relative to their detail, up to which they are the same, and from which they are not."""
-TOGETHER = 1.5
-"""Difference between the moves of neighbouring points on one thing, at most."""
-TOLERANCE = (0.25, 0.08)
-"""Distance from the background's movement at which a point counts half: pixels, and a fraction of the usual movement."""
-GUESSES = 24
-"""Pairs of points whose movement is tried as the background's."""
-MEMORY = 0.7
+RELIABLE_LIKENESS = 0.25
+"""Likeness from which a match shows which cells belong to the background."""
+
+_WORK_PIXELS = 224 * 126
+"""Area at which frames are compared. The lengths below are in pixels of that size."""
+_SIDE_LIMITS = (48, 448)
+_THUMBNAIL_SIZE = (32, 18)
+_CELL_SIDE = 12
+"""Each cell gives one corner."""
+_PATCH_SIDE = 9
+_NORMALISING_WINDOW = (15, 15)
+"""Area in which brightness and contrast are normalised, so that flashes and fades change nothing."""
+_DETAIL_GAIN = 32.0
+"""Mean deviation in grey levels of a textured patch after that normalisation."""
+_FULL_CORNER_STRENGTH = 0.002
+"""Smaller eigenvalue from which a corner has its full weight."""
+_PATCH_ERROR_RAMP = (0.45, 0.7)
+"""Two patches match below the first error, and do not above the second. Both are relative to their detail."""
+_MAX_NEIGHBOUR_GAP = 1.5
+"""Difference between the moves of neighbouring corners on one surface."""
+_TOLERANCE = 0.25
+"""Distance from the fitted motion at which a corner has half its weight."""
+_RELATIVE_TOLERANCE = 0.08
+"""Fraction of the median move that is added to that distance."""
+_HYPOTHESES = 24
+"""Pairs of corners whose motion is tried as the background's."""
+_TRUST_DECAY = 0.7
 """Fraction of a cell's trust that is left after a frame."""
-LEAST_TRUST = 0.05
-UNSURE = 0.05
-RETRY = 0.5
+_MIN_TRUST = 0.05
+_MIN_CONFIDENCE = 0.05
+_RETRY_LIKENESS = 0.5
 """Fraction of the recent likeness below which the camera may have jumped."""
-LEARNED = 0.25
-"""Likeness from which a movement tells what the background is."""
-STILL = 0.015
-"""Movement below which the camera stands still, so that noise does not add up."""
-THUMBNAIL = (32, 18)
+_MIN_MOVE = 0.015
+"""A smaller move counts as none, so that noise does not add up."""
 _STOP = (cv2.TERM_CRITERIA_COUNT | cv2.TERM_CRITERIA_EPS, 6, 0.03)
 
 
@@ -52,7 +55,7 @@ class Motion:
     """The movement of the background from one frame to the next.
 
     Args:
-        shift: of the middle.
+        shift: the move of the frame's centre.
         twist: relative growth as the real part, and clockwise roll in radians as the imaginary part.
     """
 
@@ -62,14 +65,16 @@ class Motion:
     def at(self, points: np.ndarray | complex) -> np.ndarray:
         return np.asarray(self.shift + self.twist * points)
 
+    def __truediv__(self, frames: int) -> Motion:
+        return Motion(self.shift / frames, self.twist / frames)
+
 
 @dataclass(frozen=True, eq=False)
 class Match:
-    """What became of the points of one frame in another.
+    """The comparison of two frames.
 
     Args:
-        tracks: right and down of each point, the same of its move, and how sure that is: ``float16 [N, 5]``.
-        likeness: share of the texture that was found again.
+        tracks: right and down of each corner, the same of its move, and the confidence in it: ``float16 [N, 5]``.
     """
 
     motion: Motion
@@ -77,92 +82,90 @@ class Match:
     tracks: np.ndarray = field(default_factory=lambda: np.zeros((0, 5), np.float16))
 
 
-class Glimpse:
-    """A small copy of a frame, made ready to be compared.
+class SmallFrame:
+    """A small copy of a frame, prepared for tracking.
 
     Attributes:
-        lit: rows and columns outside of which it is black.
-        contrast: deviation of the light inside them.
-        detail: its texture alone, ``uint8``.
+        bounds: top, bottom, left and right of the area outside which the frame is black.
+        contrast: standard deviation of the luminance in that area.
+        detail: the texture at normalised brightness and contrast, ``uint8``.
     """
 
     def __init__(self, frame: np.ndarray, aspect: float) -> None:
-        height = (PIXELS / aspect) ** 0.5
-        width, height = (int(np.clip(side, *SIDES)) for side in (aspect * height, height))
+        height = (_WORK_PIXELS / aspect) ** 0.5
+        width, height = (int(np.clip(side, *_SIDE_LIMITS)) for side in (aspect * height, height))
         small = shrink(frame, (width, height))
         light = cv2.cvtColor(small, cv2.COLOR_RGB2GRAY)
         self.aspect = aspect
-        self.thumbnail = shrink(small, THUMBNAIL)
-        left, top, wide, high = cv2.boundingRect((light > BLACK).view(np.uint8))
-        if min(wide, high) < 3 * CELL:
+        self.thumbnail = shrink(small, _THUMBNAIL_SIZE)
+        left, top, wide, high = cv2.boundingRect((light > BLACK_LEVEL).view(np.uint8))
+        if min(wide, high) < 3 * _CELL_SIDE:
             left, top, wide, high = 0, 0, width, height
-        self.lit = top, top + high, left, left + wide
+        self.bounds = top, top + high, left, left + wide
         inside = light[top + 2 : top + high - 2, left + 2 : left + wide - 2]
         self.contrast = float(cv2.meanStdDev(inside)[1][0, 0])
         fine = light.astype(np.float32)
-        fine -= cv2.blur(fine, SURROUNDINGS)
-        usual = cv2.blur(np.abs(fine), SURROUNDINGS)
+        fine -= cv2.blur(fine, _NORMALISING_WINDOW)
+        usual = cv2.blur(np.abs(fine), _NORMALISING_WINDOW)
         usual += 0.03 * self.contrast + 0.5  # the noise of even areas stays faint
-        self.detail = cv2.convertScaleAbs(np.maximum(fine / usual, -4), alpha=DETAIL, beta=128)
+        normalised = np.maximum(fine / usual, -4)
+        self.detail = cv2.convertScaleAbs(normalised, alpha=_DETAIL_GAIN, beta=128)
 
     @property
     def is_blank(self) -> bool:
-        return self.contrast < BLANK
+        return self.contrast < BLANK_DEVIATION
 
-    def change_from(self, other: Glimpse) -> float:
-        """Return by how much the colours differ from those of another, relative to the contrast and without bars."""
-        top, bottom, left, right = self.lit_with(other)
-        lit = (bottom - top) * (right - left) / self.detail.size
+    def change_from(self, other: SmallFrame) -> float:
+        """Return the mean difference from another frame's colours, relative to the contrast. Bars do not count."""
+        top, bottom, left, right = self.shared_bounds(other)
+        area = (bottom - top) * (right - left) / self.detail.size
         change = cv2.norm(self.thumbnail, other.thumbnail, cv2.NORM_L1) / self.thumbnail.size
-        return change / lit / ((self.contrast + other.contrast) / 2 + BLANK)
+        return change / area / ((self.contrast + other.contrast) / 2 + BLANK_DEVIATION)
 
-    def lit_with(self, other: Glimpse) -> tuple[int, int, int, int]:
-        top, _, left, _ = map(min, self.lit, other.lit, strict=True)
-        _, bottom, _, right = map(max, self.lit, other.lit, strict=True)
+    def shared_bounds(self, other: SmallFrame) -> tuple[int, int, int, int]:
+        top, _, left, _ = map(min, self.bounds, other.bounds, strict=True)
+        _, bottom, _, right = map(max, self.bounds, other.bounds, strict=True)
         return top, bottom, left, right
 
     @cached_property
     def corners(self) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
-        """Column and row of the best corner in each cell, how much it counts, and the detail around it."""
+        """The column and row of the best corner in each cell, its weight, and the amount of detail around it."""
         rows, columns = self.cells
-        half = CELL // 2
-        strength = cv2.cornerMinEigenVal(shrink(self.detail, self._halved), 3)
+        (height, width), half = self.detail.shape, _CELL_SIDE // 2
+        strength = cv2.cornerMinEigenVal(shrink(self.detail, (width // 2, height // 2)), 3)
         cells = strength[: rows * half, : columns * half].reshape(rows, half, columns, half)
         cells = cells.transpose(0, 2, 1, 3).reshape(rows * columns, -1)
         down, right = np.divmod(cells.argmax(1), half)
         row, column = np.divmod(np.arange(rows * columns), columns)
-        y = CELL * row + 2 * down
-        x = CELL * column + 2 * right
-        detail = cv2.blur(cv2.absdiff(self.detail, np.full_like(self.detail, 128)), (WINDOW,) * 2)
-        weights = np.minimum(cells.max(1) / CORNER, 1)
+        y = _CELL_SIDE * row + 2 * down
+        x = _CELL_SIDE * column + 2 * right
+        deviation = cv2.absdiff(self.detail, np.full_like(self.detail, 128))
+        detail = cv2.blur(deviation, (_PATCH_SIDE, _PATCH_SIDE))
+        weights = np.minimum(cells.max(1) / _FULL_CORNER_STRENGTH, 1)
         return np.stack([x, y], 1).astype(np.float32), weights, detail[y, x] + np.float32(2)
 
     @property
     def cells(self) -> tuple[int, int]:
-        return self.detail.shape[0] // CELL, self.detail.shape[1] // CELL
-
-    @property
-    def _halved(self) -> tuple[int, int]:
-        return self.detail.shape[1] // 2, self.detail.shape[0] // 2
+        return self.detail.shape[0] // _CELL_SIDE, self.detail.shape[1] // _CELL_SIDE
 
     @cached_property
     def pixel(self) -> np.ndarray:
-        """Width and height of a pixel, frame heights."""
+        """Width and height of a pixel, in frame heights."""
         return np.array([self.aspect, 1]) / self.detail.shape[::-1]
 
-    def placed(self, pixels: np.ndarray) -> np.ndarray:
+    def to_points(self, pixels: np.ndarray) -> np.ndarray:
         """Turn columns and rows, ``[N, 2]``, into points."""
         return ((pixels + 0.5) * self.pixel - (self.aspect / 2, 0.5)).view(complex)[:, 0]
 
 
-class Background:
+class BackgroundTracker:
     """Follows the background through a shot.
 
-    Cells that moved with it lately are trusted. So something that comes into the picture does not take over when it fills
-    most of it. At first the rim is trusted, since a camera keeps its subject in the middle.
+    The tracker trusts the cells that have lately moved with the background. So an object that enters does not take over, even
+    when it fills most of the frame. Cells near the border count more, since a camera keeps its subject in the middle.
 
     Attributes:
-        seen: share of the texture that moved with it in the last match.
+        seen: share of the texture that moved with the background in the last match.
     """
 
     def __init__(self) -> None:
@@ -171,50 +174,50 @@ class Background:
         self._last = Motion()
         self._likeness = 1.0
 
-    def match(self, before: Glimpse, after: Glimpse, frames: int = 1) -> Match:
-        """Compare two glimpses that are some frames apart, and learn from them if they are alike."""
+    def match(self, before: SmallFrame, after: SmallFrame, frames: int = 1) -> Match:
+        """Compare two frames that are some ``frames`` apart, and update the trust if they are alike."""
         pixels, weights, _ = before.corners
-        points = before.placed(pixels)
-        moves, found, counted = _followed(before, after, frames * self._last.at(points))
-        likeness = _likeness(weights * counted, found)
-        if likeness < RETRY * self._likeness:
-            again = _followed(before, after, np.full_like(points, _jump(before, after)))
+        points = before.to_points(pixels)
+        moves, found, in_view = _track_corners(before, after, frames * self._last.at(points))
+        likeness = _likeness(weights * in_view, found)
+        if likeness < _RETRY_LIKENESS * self._likeness:
+            jump = _measure_jump(before, after)
+            again = _track_corners(before, after, np.full_like(points, jump))
             if (better := _likeness(weights * again[2], again[1])) > likeness:
                 # What has jumped may only pass in front, so the points that were found stay.
                 is_kept = found > np.maximum(again[1], 0.5)
-                moves, found, counted = (
-                    np.where(is_kept, old, new)
-                    for old, new in zip((moves, found, counted), again, strict=True)
-                )
+                pairs = zip((moves, found, in_view), again, strict=True)
+                moves, found, in_view = (np.where(is_kept, old, new) for old, new in pairs)
                 likeness = better
-        sure = weights * found * counted
-        used = sure > UNSURE
+        confidence = weights * found * in_view
+        used = confidence > _MIN_CONFIDENCE
         if np.count_nonzero(used) < 4:
             self.seen = 0.0
             return Match(Motion(), likeness)
         rim = np.maximum(np.abs(np.real(points)) / before.aspect, np.abs(np.imag(points)))
-        say = sure * (LEAST_TRUST + self._trust) * (0.25 + 3 * rim**2)
+        votes = confidence * (_MIN_TRUST + self._trust) * (0.25 + 3 * rim**2)
         pixel = float(before.pixel[1])
-        motion, reach = _fitted(points[used], moves[used], say[used], pixel)
-        self._likeness += (1 - MEMORY) * (likeness - self._likeness)
+        motion, reach = _fit_motion(points[used], moves[used], votes[used], pixel)
+        self._likeness += (1 - _TRUST_DECAY) * (likeness - self._likeness)
         agrees = found * agreement(moves - motion.at(points), 2 * reach)
-        self.seen = _likeness(weights * counted, agrees)
-        if likeness > LEARNED:
-            kept = np.where(agrees < self._trust, 1 - MEMORY, MEMORY)  # it is lost faster
+        self.seen = _likeness(weights * in_view, agrees)
+        if likeness > RELIABLE_LIKENESS:
+            # Trust falls faster than it rises.
+            kept = np.where(agrees < self._trust, 1 - _TRUST_DECAY, _TRUST_DECAY)
             self._trust = kept * self._trust + (1 - kept) * agrees
-            self._last = Motion(motion.shift / frames, motion.twist / frames)
-        tracks = np.stack(
-            [np.real(points), np.imag(points), np.real(moves), np.imag(moves), sure], 1
-        )
+            self._last = motion / frames
+        tracks = np.column_stack([np.stack([points, moves], 1).view(float), confidence])
         return Match(motion, likeness, tracks[used].astype(np.float16))
 
 
-def agreement(off: np.ndarray, reach: float) -> np.ndarray:
-    """Return how much points count that are off by some distance: 1 at none, a half at ``reach``, and soon nothing."""
-    return 1 / (1 + np.square((np.real(off) ** 2 + np.imag(off) ** 2) / reach**2))
+def agreement(error: np.ndarray, reach: float) -> np.ndarray:
+    """Return the weight of points with some error: 1 without error, a half at ``reach``, and soon after nearly 0."""
+    return 1 / (1 + np.square((np.real(error) ** 2 + np.imag(error) ** 2) / reach**2))
 
 
 def median_move(moves: np.ndarray, weights: np.ndarray) -> complex:
+    """Return the weighted median of some moves, for each axis separately."""
+
     def of(values: np.ndarray) -> float:
         order = values.argsort()
         total = weights[order].cumsum()
@@ -227,48 +230,48 @@ def _likeness(weights: np.ndarray, found: np.ndarray) -> float:
     return float(weights @ found / (weights.sum() + 1e-3))
 
 
-def _followed(
-    before: Glimpse, after: Glimpse, expected: np.ndarray
+def _track_corners(
+    before: SmallFrame, after: SmallFrame, expected: np.ndarray
 ) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
-    """Return the move of each corner, how surely it was found, and whether it could be: not in bars or beyond the frame."""
+    """Return the move of each corner, the confidence in it, and whether the corner stays inside the image."""
     pixels, _, detail = before.corners
-    top, bottom, left, right = before.lit_with(after)
+    top, bottom, left, right = before.shared_bounds(after)
     start = pixels - np.array((left, top), np.float32)
     guess = start + (expected[:, None].view(float) / before.pixel).astype(np.float32)
-    ends = np.array((right - left, bottom - top)) - WINDOW // 2
-    inside = (np.minimum(start, guess) >= WINDOW // 2) & (np.maximum(start, guess) < ends)
-    counted = inside[:, 0] & inside[:, 1]
+    ends = np.array((right - left, bottom - top)) - _PATCH_SIDE // 2
+    inside = (np.minimum(start, guess) >= _PATCH_SIDE // 2) & (np.maximum(start, guess) < ends)
+    in_view = inside[:, 0] & inside[:, 1]
     moves = np.zeros((len(start), 2))
     found = np.zeros(len(start))
-    if counted.any():
+    if in_view.any():
         first, second = (each.detail[top:bottom, left:right] for each in (before, after))
         reached, is_found, difference = cv2.calcOpticalFlowPyrLK(
             first,
             second,
-            start[counted],
-            guess[counted],
-            winSize=(WINDOW, WINDOW),
+            start[in_view],
+            guess[in_view],
+            winSize=(_PATCH_SIDE, _PATCH_SIDE),
             maxLevel=2,
             criteria=_STOP,
             flags=cv2.OPTFLOW_USE_INITIAL_FLOW,
         )
-        moves[counted] = (reached - start[counted]) * before.pixel
-        same, other = SAME_PATCH
+        moves[in_view] = (reached - start[in_view]) * before.pixel
+        same, other = _PATCH_ERROR_RAMP
         is_found = is_found[:, 0] > 0
-        relative = np.where(is_found, difference[:, 0], np.inf) / detail[counted]
-        found[counted] = np.clip((other - relative) / (other - same), 0, 1)
-    # A smooth patch finds its like in any picture, but then its neighbours go elsewhere.
-    grid = np.where(counted[:, None], moves, np.nan).view(complex).reshape(before.cells)
+        relative = np.where(is_found, difference[:, 0], np.inf) / detail[in_view]
+        found[in_view] = np.clip((other - relative) / (other - same), 0, 1)
+    # A smooth patch matches somewhere in any frame, but then its neighbours move differently.
+    grid = np.where(in_view[:, None], moves, np.nan).view(complex).reshape(before.cells)
     around = np.full(np.add(grid.shape, 2), np.nan, complex)
     around[1:-1, 1:-1] = grid
     neighbours = around[:-2, 1:-1], around[2:, 1:-1], around[1:-1, :-2], around[1:-1, 2:]
-    along = sum(np.abs(each - grid) < TOGETHER * before.pixel[1] for each in neighbours)
-    return moves.view(complex)[:, 0], found * np.clip(0.7 * np.ravel(along) - 0.4, 0, 1), counted
+    along = sum(np.abs(each - grid) < _MAX_NEIGHBOUR_GAP * before.pixel[1] for each in neighbours)
+    return moves.view(complex)[:, 0], found * np.clip(0.7 * np.ravel(along) - 0.4, 0, 1), in_view
 
 
-def _jump(before: Glimpse, after: Glimpse) -> complex:
-    """Return the shift of a camera that moves too suddenly for points to be followed."""
-    top, bottom, left, right = before.lit
+def _measure_jump(before: SmallFrame, after: SmallFrame) -> complex:
+    """Return the shift of a camera that moves too suddenly for tracking, by phase correlation."""
+    top, bottom, left, right = before.bounds
     size = (right - left) // 2, (bottom - top) // 2
     first, second = (
         shrink(each.detail[top:bottom, left:right], size).astype(np.float32) - 128
@@ -278,19 +281,19 @@ def _jump(before: Glimpse, after: Glimpse) -> complex:
     return complex(*np.nan_to_num(2 * before.pixel * shift))
 
 
-def _fitted(
+def _fit_motion(
     points: np.ndarray, moves: np.ndarray, weights: np.ndarray, pixel: float
 ) -> tuple[Motion, float]:
-    """Return the motion that most points agree with, and by how much they may be off."""
+    """Return the motion that most points agree with, in the manner of RANSAC, and the tolerance that was used."""
     count = len(points)
-    reach = TOLERANCE[0] * pixel + TOLERANCE[1] * float(np.sort(np.abs(moves))[count // 2])
+    reach = _TOLERANCE * pixel + _RELATIVE_TOLERANCE * float(np.sort(np.abs(moves))[count // 2])
     total = weights.cumsum()
-    one = total.searchsorted((np.arange(GUESSES) + 0.5) * (total[-1] / GUESSES))
-    other = np.roll(one, GUESSES // 2 - 1)
-    apart = points[one] - points[other]
-    twists = (moves[one] - moves[other]) * apart.conj() / (np.abs(apart) ** 2 + 1e-6)
-    twists = np.concatenate([np.zeros(GUESSES), twists])
-    shifts = np.tile(moves[one], 2) - twists * np.tile(points[one], 2)
+    first = total.searchsorted((np.arange(_HYPOTHESES) + 0.5) * (total[-1] / _HYPOTHESES))
+    second = np.roll(first, _HYPOTHESES // 2 - 1)
+    apart = points[first] - points[second]
+    twists = (moves[first] - moves[second]) * apart.conj() / (np.abs(apart) ** 2 + 1e-6)
+    twists = np.concatenate([np.zeros(_HYPOTHESES), twists])
+    shifts = np.tile(moves[first], 2) - twists * np.tile(points[first], 2)
     agreeing = agreement(moves - shifts[:, None] - twists[:, None] * points, reach)
     agrees = agreeing[(agreeing @ weights).argmax()]
     # Ground that passes a moving camera is sheared. That is no roll, so only what happens along the rows counts.
@@ -303,6 +306,6 @@ def _fitted(
         fit = np.linalg.solve(normal, weighted @ moves)
         agrees = agreement(moves - terms @ fit, reach)
         shift, twist, _ = fit.tolist()
-    if abs(shift) + abs(twist) / 2 < STILL * pixel:
+    if abs(shift) + abs(twist) / 2 < _MIN_MOVE * pixel:
         return Motion(), reach
     return Motion(shift, twist), reach

@@ -1,4 +1,8 @@
-"""The mattes of a frame, and where they come from. By default a few frames are parsed, and the flow carries them."""
+"""Hold the mattes of a frame, and compute them for a shot: parse a few keyframes, and carry the results along the flow.
+
+The *parts* of a frame are the scene parser's classes, such as sky and ground. A *figure* is a person, an animal or a vehicle.
+:class:`ParsedMattes` is the default :class:`MatteSource`. Fine mattes and the sources that use SAM build on it.
+"""
 
 import hashlib
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -21,65 +25,56 @@ from soundini.base.resize import shrink
 from soundini.base.store import StoredClip
 from soundini.base.threads import one_thread, thread_count
 from soundini.models.config import EMBEDDED
+from soundini.scene.exposure import brighten, measure_darkness
 from soundini.scene.figures import Figure, FigureTracker, lowest_row
 from soundini.scene.framing import Framing
-from soundini.scene.ground import CERTAIN, GROUND
+from soundini.scene.ground import GROUND, MAX_LOG_ODDS
 from soundini.scene.layers import Layers
 from soundini.scene.outlines import Outlines
 from soundini.scene.parser import Parser, load_parser
 from soundini.scene.parts import FOREGROUND, IS_FIGURE, PARTS, total_share, with_front
-from soundini.scene.picture import BLANK, brighten, measure_darkness
+from soundini.scene.picture import BLANK_DEVIATION
 from soundini.scene.propagation import Carried, Guesses, carry, mix, propagate
 from soundini.scene.shot import ShotFootage
 from soundini.scene.stage import Stage
 
 KEYFRAME_STEP = 6
-"""Distance in frames between those that are parsed. The others are interpolated."""
-
+"""Frames from one parsed frame to the next."""
 READ_AHEAD = 2 * KEYFRAME_STEP
-"""Most pictures that are read before the mattes of the first of them are given. Fine mattes and a fade-in each add as many."""
+"""Most frames that are read before the mattes of the first are yielded. Fine mattes and a fade-in each add as many."""
 
-MAX_DIFFERENCE = 0.08
+_HALF_CONFIDENCE_DIFFERENCE = 0.08
 """Difference in luminance along the optical flow, in [0, 1], at which the confidence in the flow is 0.5."""
-
-LEAST_CONFIDENCE = 0.15
-"""Confidence in the worst flow of one frame, so that a place does not flip between two keyframes that both match it badly."""
-
-SAME_SHOT = 0.5
+_MIN_CONFIDENCE = 0.15
+"""Without this floor, a pixel would flip between two keyframes that both match it badly."""
+_SAME_SHOT_CONFIDENCE = 0.5
 """Mean confidence below which a frame does not follow from its neighbour."""
-
-JUMP = (0.004, 3.0)
-"""The flow loses more at a jump cut than in the frames around it: by this fraction of the frame, and by this factor."""
-
-FLICKER = (1.03, 2.5)
-"""Factors between which a change of exposure from one frame to the next is compensated."""
-
-SMALL_FIGURES = 0.2
+_JUMP_MIN_LOSS = 0.004
+"""Fraction of the frame that the flow loses at a jump cut, beyond ``_JUMP_LOSS_FACTOR`` times the loss nearby."""
+_JUMP_LOSS_FACTOR = 3.0
+_FLICKER_GAIN_RANGE = (1.03, 2.5)
+"""Changes of exposure from one frame to the next that are compensated."""
+_SMALL_FIGURES_AREA = 0.2
 """Fraction of the frame up to which figures get a finer flow. Their legs and arms would move with the background."""
-
-MEMORY = 0.55
-"""Weight of the keyframe before in a keyframe's probabilities, where the flow is trusted. It bridges the parser's lapses."""
-
-DARK_ODDS = 3.0
+_PREVIOUS_KEYFRAME_WEIGHT = 0.55
+"""Weight of the previous keyframe in the next, where the flow is trusted. It bridges the parser's lapses."""
+_DARK_ODDS_FACTOR = 3.0
 """Factor on the odds of figures in the dark, where the parsers doubt heads and limbs."""
+_SPECK_CELLS = 150
+"""Added to both the intersection and the union of figures, so that specks cost no parsing."""
+_CACHE_BYTES = 48 * 2**20
+"""Memory for parsed frames and flows, so that a region and its edit compute them once even without a store."""
 
-FEW_CELLS = 150
-"""Added to both sides of the overlap of figures, so that specks cost no parsing."""
-
-KEPT_BYTES = 48 * 2**20
-"""Of parsed frames and flows that stay in memory, so that a region and its edit find them once without a store."""
-
-_Found = tuple[np.ndarray, np.ndarray | None]
-"""The parts and the flow of :class:`Mattes`."""
+_PartsAndFlow = tuple[np.ndarray, np.ndarray | None]
 
 
 @dataclass(frozen=True, eq=False)
 class Mattes:
-    """What a picture shows.
+    """The analysis of one frame, at a small size.
 
     Args:
         parts: probability of each of :data:`~soundini.scene.parts.PARTS` at each place, ``[10, h, w]``.
-        figures: None where nothing is known of the other frames; and so are ``outlines``.
+        figures, outlines: None for a frame that was parsed without its neighbours.
         flow: from each place to where it was in the frame before (right, down), ``[h, w, 2]``, if that is known.
         ground_logits: SAM's outline of the ground, of any size, if it was followed.
     """
@@ -103,12 +98,12 @@ class Mattes:
             parts[PARTS.index(each.exact_part)] += alpha
         return cls(parts, tuple(figures))
 
-    def layers(self, picture: np.ndarray) -> Layers:
-        """Enlarge them to their picture, which is in [0, 1] and of any size."""
-        return Layers(self.parts, picture, self.figures, self.outlines, self.ground_logits)
+    def layers(self, image: np.ndarray) -> Layers:
+        """Enlarge the mattes to their image, which is in [0, 1] and of any size."""
+        return Layers(self.parts, image, self.figures, self.outlines, self.ground_logits)
 
     def relabel(self, matte: np.ndarray, part: str) -> Mattes:
-        """Take all that a matte covers for one part, whatever the parser saw there."""
+        """Assign all that a matte covers to one part, whatever the parser saw there."""
 
         def inside(field: np.ndarray) -> np.ndarray:
             return shrink(matte, field.shape[::-1])
@@ -125,19 +120,19 @@ class Mattes:
             replace(each, alpha=each.alpha * (1 - inside(each.alpha))) for each in self.figures
         )
         if (logits := self.ground_logits) is not None:
-            logits = lerp(logits, CERTAIN if part in GROUND else -CERTAIN, inside(logits))
+            logits = lerp(logits, MAX_LOG_ODDS if part in GROUND else -MAX_LOG_ODDS, inside(logits))
         return Mattes(parts, figures, self.outlines and outlines, self.flow, logits)
 
     def with_figure(self, alpha: np.ndarray) -> Mattes:
-        """Make an exact figure of a matte. It counts as an animal."""
+        """Add a figure with an exact matte. It counts as an animal."""
         mattes = self.relabel(alpha, "animal")
         figure = Figure(0, alpha, lowest_row(alpha), exact_part="animal")
         return replace(mattes, figures=(*(mattes.figures or ()), figure))
 
-    def with_scenery(self, picture: np.ndarray, other: Mattes, neighbour: np.ndarray) -> Mattes:
-        """Take all but the figures from the mattes of a neighbouring picture, where the flow is trusted."""
+    def with_scenery_of(self, other: Mattes, image: np.ndarray, neighbour: np.ndarray) -> Mattes:
+        """Take everything but the figures from the mattes of a neighbouring frame, where the flow is trusted."""
         size = self.parts.shape[:0:-1]
-        here, there = (grey(shrink(each, size)) for each in (neighbour, picture))
+        here, there = (grey(shrink(each, size)) for each in (neighbour, image))
         carried = _Warp(here, there, estimate_flow(there, here, "coarse"))(Carried(other.parts))
         parts = lerp(self.parts, carried.matte, carried.confidence)
         parts = with_front(parts, total_share(self.parts, *FOREGROUND))
@@ -145,17 +140,16 @@ class Mattes:
         return replace(self, parts=parts)
 
     def levelled(self, stage: Stage) -> Mattes:
-        """Turn them as the picture is turned for drawing."""
+        """Undo the camera's roll in the mattes, as the stage does in the frame."""
         return self if stage.room == 1 else replace(self.mapped(stage.levelled), flow=None)
 
     def mapped(self, change: Callable[[np.ndarray], np.ndarray]) -> Mattes:
-        """Change all fields but the flow by a function that takes any size. A figure's foot moves with its lowest row."""
+        """Apply a function that takes any size to all fields but the flow. A figure's foot moves with its lowest row."""
 
         def changed(figure: Figure) -> Figure:
             alpha = change(figure.alpha)
-            return replace(
-                figure, alpha=alpha, foot=figure.foot + lowest_row(alpha) - lowest_row(figure.alpha)
-            )
+            foot = figure.foot + lowest_row(alpha) - lowest_row(figure.alpha)
+            return replace(figure, alpha=alpha, foot=foot)
 
         def outlines(names: tuple[str, ...]) -> np.ndarray | None:
             old = self.outlines and self.outlines(names)
@@ -168,35 +162,35 @@ class Mattes:
 
 
 class MatteSource(Protocol):
-    """Finds what pictures show. They are ``uint8 [H, W, 3]``."""
+    """Finds the mattes of frames, which are ``uint8 [H, W, 3]``."""
 
     @property
     def parser(self) -> Parser: ...
 
-    def parts(self, picture: np.ndarray) -> np.ndarray:
-        """Return :attr:`Mattes.parts` of one picture."""
+    def parts(self, image: np.ndarray) -> np.ndarray:
+        """Return :attr:`Mattes.parts` of one image."""
         ...
 
     def framing(self, shot: ShotFootage) -> Framing: ...
 
     def follow(
-        self, pictures: Iterable[np.ndarray], first: int = 0, tracker: FigureTracker | None = None
+        self, images: Iterable[np.ndarray], first: int = 0, tracker: FigureTracker | None = None
     ) -> Iterator[Mattes]:
         """Yield the mattes of successive frames, without flicker.
 
         Args:
-            first: number of the first picture in the video.
-            tracker: knows the figures of the shot so far. Without it, none are looked for.
+            first: number of the first image in the video.
+            tracker: knows the figures of the shot so far. Without a tracker, the foreground is not split into figures.
         """
         ...
 
 
 @dataclass(frozen=True)
 class SizedFrame:
-    """A frame as it was read, the network's well exposed input, and its luminance at the size of the output; ``uint8``."""
+    """A frame as it was read, brightened at the parser's input size, and as luminance at its output size. All are ``uint8``."""
 
     source: np.ndarray
-    picture: np.ndarray
+    resized: np.ndarray
     light: np.ndarray
 
     @cached_property
@@ -209,34 +203,33 @@ class SizedFrame:
 
 
 Correct = Callable[[SizedFrame, np.ndarray, Sequence[Carried]], np.ndarray]
-"""Returns the parts of a frame between keyframes, given the mix of what is carried there from both, and each of these."""
+"""Returns the parts of a frame between two keyframes, given the mix of both carried mattes, and the two mattes."""
 
 
 class ParsedMattes[ParserT: Parser]:
     """The default :class:`MatteSource`, which needs no torch.
 
-    Only keyframes are parsed: frames 5, 11, 17 and so on, and the first and the last. The flow from frame to frame carries
-    their probabilities to the others from both sides, and on into the next keyframe. Fast figures get a keyframe between.
-    A jump cut gets one on each side.
+    Only keyframes are parsed: frames 5, 11, 17 and so on, and the first and the last. The optical flow carries their
+    probabilities to the other frames from both sides, and on into the next keyframe. A jump cut gets a keyframe on each side.
 
     Attributes:
-        agreement: overlap of the figures that are carried from two keyframes to their middle, below which that is corrected.
-        least_gap: frames that have to lie between the two for that.
+        min_iou: the middle frame is corrected if the figures carried there from both sides overlap less.
+        min_gap_frames: fewest frames between two keyframes for such a correction.
     """
 
     step = KEYFRAME_STEP
-    agreement = 0.6
-    least_gap = 3
+    min_iou = 0.6
+    min_gap_frames = 3
 
     def __init__(self, parser: ParserT, stored: StoredClip | None = None) -> None:
         self.parser = parser
         self._stored = stored
-        self._known: dict[bytes, np.ndarray] = {}
+        self._cache: dict[bytes, np.ndarray] = {}
         self._framings: WeakKeyDictionary[ShotFootage, Framing] = WeakKeyDictionary()
         self._lock = Lock()
 
-    def parts(self, picture: np.ndarray) -> np.ndarray:
-        return self.parse(self._frame(picture))
+    def parts(self, image: np.ndarray) -> np.ndarray:
+        return self.parse(self._frame(image))
 
     def framing(self, shot: ShotFootage, *, is_tabletop: bool = False) -> Framing:
         if shot not in self._framings:
@@ -245,83 +238,89 @@ class ParsedMattes[ParserT: Parser]:
         return self._framings[shot]
 
     def follow(
-        self, pictures: Iterable[np.ndarray], first: int = 0, tracker: FigureTracker | None = None
+        self, images: Iterable[np.ndarray], first: int = 0, tracker: FigureTracker | None = None
     ) -> Iterator[Mattes]:
-        for parts, flow in self._along(pictures, first):
+        for parts, flow in self._parse_frames(images, first):
             figures = tracker and tracker.figures(total_share(parts, *FOREGROUND))
             yield Mattes(parts, figures, flow=flow)
 
     def parse(self, frame: SizedFrame) -> np.ndarray:
+        image = frame.resized
         with self._lock:
-            parts = self.once([frame.picture], lambda: self.parser.parse_resized(frame.picture))
+            parts = self.compute_once([image], lambda: self.parser.parse_resized(image))
         if frame.darkness:
-            parts[IS_FIGURE] *= DARK_ODDS**frame.darkness
+            parts[IS_FIGURE] *= _DARK_ODDS_FACTOR**frame.darkness
             parts /= parts.sum(0)
         return parts
 
     def keyframe(self, frame: SizedFrame, before: Carried | None = None) -> np.ndarray:
-        """Return the parts of a keyframe, given what is carried there from the one before."""
+        """Return the parts of a keyframe, given those that are carried there from the previous keyframe."""
         parsed = self.parse(frame)
-        return lerp(parsed, before.matte, MEMORY * before.confidence) if before else parsed
+        if before is None:
+            return parsed
+        return lerp(parsed, before.matte, _PREVIOUS_KEYFRAME_WEIGHT * before.confidence)
 
     def corrector(self, *ends: tuple[SizedFrame, np.ndarray]) -> Correct:
-        """Return what corrects the frames between two keyframes, which come with their parts."""
+        """Return a function that corrects the frames between two keyframes, given these with their parts."""
         return lambda frame, _, guesses: self.keyframe(frame, guesses[0])
 
-    def once(self, inputs: Sequence[np.ndarray], compute: Callable[[], np.ndarray]) -> np.ndarray:
-        """Compute an array, unless it is known for the same inputs. It is rounded to half precision either way."""
+    def compute_once(
+        self, inputs: Sequence[np.ndarray], compute: Callable[[], np.ndarray]
+    ) -> np.ndarray:
+        """Compute an array, unless the memory or the store has it for the same inputs. It is always rounded to ``float16``."""
         digest = hashlib.blake2b()
         for each in inputs:
             digest.update(repr(each.shape).encode() + each.tobytes())
         key = digest.digest()
-        if (values := self._known.get(key)) is None:
+        if (values := self._cache.get(key)) is None:
             if found := self._stored and self._stored.load(key):
                 values = found[0]["values"]
             else:
                 values = compute().astype(np.float16)
                 if self._stored:
                     self._stored.save(key, {"values": values})
-            known = [*self._known.items(), (key, values)]
-            later = np.cumsum([each.nbytes for _, each in known[::-1]])
-            most = KEPT_BYTES / 8 if self._stored else KEPT_BYTES
-            self._known = dict(known[np.count_nonzero(later > most) :])
+            # Other threads read the cache, so it is replaced and not changed.
+            entries = [*self._cache.items(), (key, values)]
+            newest_bytes = np.cumsum([each.nbytes for _, each in entries[::-1]])
+            limit = _CACHE_BYTES / 8 if self._stored else _CACHE_BYTES
+            self._cache = dict(entries[np.count_nonzero(newest_bytes > limit) :])
         return values.astype(np.float32)
 
-    def _frame(self, picture: np.ndarray) -> SizedFrame:
-        size = self.parser.input_size(picture)
-        small = shrink(brighten(shrink(picture, min(size, (picture.shape[1], len(picture))))), size)
-        return SizedFrame(picture, small, grey(shrink(small, self.parser.output_size(picture))))
+    def _frame(self, image: np.ndarray) -> SizedFrame:
+        size = self.parser.input_size(image)
+        small = shrink(brighten(shrink(image, min(size, (image.shape[1], len(image))))), size)
+        return SizedFrame(image, small, grey(shrink(small, self.parser.output_size(image))))
 
-    def _along(self, pictures: Iterable[np.ndarray], first: int) -> Iterator[_Found]:
-        """Work on one group of frames in other threads, while the caller works on the group before."""
+    def _parse_frames(self, images: Iterable[np.ndarray], first: int) -> Iterator[_PartsAndFlow]:
+        """Parse one group of frames in other threads, while the caller works on the previous group."""
         with one_thread(), ThreadPoolExecutor(thread_count()) as pool:
-            groups = groups_of(map(self._frame, pictures), first, self.step)
+            groups = groups_of(map(self._frame, images), first, self.step)
             if not (frames := next(groups, None)):
                 return
             yield (parts := self.keyframe(frames[0])), None
-            begun: Future[list[_Found]] | None = None
+            previous: Future[list[_PartsAndFlow]] | None = None
             for group in groups:
                 frames = [frames[-1], *group]
-                reached = pool.submit(self._reach, parts, frames)
-                yield from begun.result() if begun else ()
-                parts, between = reached.result()
-                begun = pool.submit(between)
-            yield from begun.result() if begun else ()
+                parsing = pool.submit(self._parse_group, parts, frames)
+                yield from previous.result() if previous else ()
+                parts, interpolate = parsing.result()
+                previous = pool.submit(interpolate)
+            yield from previous.result() if previous else ()
 
-    def _reach(
+    def _parse_group(
         self, first: np.ndarray, frames: list[SizedFrame]
-    ) -> tuple[np.ndarray, Callable[[], list[_Found]]]:
-        """Parse the keyframe that ends some frames, given the parts of the one that begins them.
+    ) -> tuple[np.ndarray, Callable[[], list[_PartsAndFlow]]]:
+        """Parse the keyframe that ends some frames, given the parts of the keyframe that begins them.
 
         Returns:
-            The parts of the last, and the work that is left: to find what is in all frames after the first.
+            The parts of the last frame, and a function that returns the parts and the flow of all frames after the first.
         """
-        if all(np.array_equal(each.picture, frames[0].picture) for each in frames):
+        if all(np.array_equal(each.resized, frames[0].resized) for each in frames):
             return first, lambda: [(first, None)] * (len(frames) - 1)
         lights = [frame.light for frame in frames]
         ends = (total_share(self.parse(frames[end]), *FOREGROUND) > 0.5 for end in (0, -1))
         figures = np.logical_or(*ends)
-        flows = self.once([*lights, figures], lambda: _flows(lights, figures))
+        flows = self.compute_once([*lights, figures], lambda: _flows(lights, figures))
 
         @cache
         def warp(here: int, there: int) -> _Warp:
@@ -333,22 +332,22 @@ class ParsedMattes[ParserT: Parser]:
 
         def find_keyframe(rows: Sequence[int], guesses: Guesses) -> tuple[int, np.ndarray] | None:
             """Parse a frame that resembles neither keyframe, or correct the middle if the flow has lost heads and legs."""
-            for place, (earlier, later) in enumerate(guesses, 1):
+            for index, (earlier, later) in enumerate(guesses, 1):
                 if not np.all(earlier.confidence + later.confidence):
-                    return place, self.keyframe(frames[rows[place]], earlier)
-            place = len(guesses) // 2 + 1
-            both = guesses[place - 1]
-            if len(guesses) < self.least_gap or _overlap(*both) >= self.agreement:
+                    return index, self.keyframe(frames[rows[index]], earlier)
+            index = len(guesses) // 2 + 1
+            both = guesses[index - 1]
+            if len(guesses) < self.min_gap_frames or _overlap(*both) >= self.min_iou:
                 return None
-            return place, correct(frames[rows[place]], mix(*both, place / (len(rows) - 1)), both)
+            return index, correct(frames[rows[index]], mix(*both, index / (len(rows) - 1)), both)
 
         rows = range(len(frames))
         jump = _find_jump([warp(*pair).lost for pair in pairwise(rows)])
         # The frame beside a blank one is the faintest of a fade, and the worst to parse.
         if jump and not warp(jump - 1, jump).borders_blank:
-            _, before = self._reach(first, frames[:jump])
+            _, before = self._parse_group(first, frames[:jump])
             fresh = self.keyframe(frames[jump])
-            last, after = self._reach(fresh, frames[jump:])
+            last, after = self._parse_group(fresh, frames[jump:])
             return last, lambda: [*before(), (fresh, None), *after()]
         forwards = list(carry(first, rows, move))
         last = self.keyframe(frames[-1], forwards[-1])
@@ -369,24 +368,23 @@ def groups_of[FrameT](
         count = step - first % step
 
 
-def _find_jump(lost: Sequence[float]) -> int | None:
-    """Return the first frame after a jump cut, given the fraction of each frame but the first that the flow loses."""
-    least, factor = JUMP
-    for step, own in enumerate(lost):
-        around = [*lost[max(0, step - 3) : step], *lost[step + 1 : step + 4]]
-        if around and own > least + factor * max(around):
+def _find_jump(losses: Sequence[float]) -> int | None:
+    """Return the first frame after a jump cut, given the fraction of the frame that the flow loses in each step."""
+    for step, loss in enumerate(losses):
+        around = [*losses[max(0, step - 3) : step], *losses[step + 1 : step + 4]]
+        if around and loss > _JUMP_MIN_LOSS + _JUMP_LOSS_FACTOR * max(around):
             return step + 1
     return None
 
 
 def _overlap(*guesses: Carried) -> float:
-    one, other = (total_share(each.matte, *FOREGROUND) > 0.5 for each in guesses)
-    return ((one & other).sum() + FEW_CELLS) / ((one | other).sum() + FEW_CELLS)
+    earlier, later = (total_share(each.matte, *FOREGROUND) > 0.5 for each in guesses)
+    return ((earlier & later).sum() + _SPECK_CELLS) / ((earlier | later).sum() + _SPECK_CELLS)
 
 
 def _flows(lights: Sequence[np.ndarray], figures: np.ndarray) -> np.ndarray:
     """Return the flow from each frame to the one before. It is finer around figures, if they are small."""
-    box = bounds(figures) if figures.mean() < SMALL_FIGURES else None
+    box = bounds(figures) if figures.mean() < _SMALL_FIGURES_AREA else None
     window = box and roi_box(box, figures.shape, pad=0.15, min_size=32).within(figures.shape)
     flows = np.zeros((len(lights) - 1, *lights[0].shape, 2), np.float32)
     for flow, (before, light) in zip(flows, pairwise(lights), strict=True):
@@ -402,24 +400,24 @@ def _match_exposure(light: np.ndarray, other: np.ndarray) -> np.ndarray:
     """Give a frame's luminance the exposure of its neighbour, so that a flicker is neither motion nor a cut."""
     ratios = (other[::6, ::6] + 1.0) / (light[::6, ::6] + 1.0)
     gain = float(np.sort(ratios, None)[ratios.size // 2])
-    least, most = FLICKER
+    least, most = _FLICKER_GAIN_RANGE
     return cv2.convertScaleAbs(light, alpha=gain) if least < max(gain, 1 / gain) < most else light
 
 
 class _Warp:
-    """Moves probabilities from one frame to its neighbour, by the flow back from there. Across a cut, the confidence is 0."""
+    """Warps probabilities from one frame to its neighbour, given the flow back from there. Across a cut, the confidence is 0."""
 
     def __init__(self, here: np.ndarray, there: np.ndarray, flow: np.ndarray) -> None:
         self._places = y, x = flow_ends(flow)
-        difference = (
-            cv2.absdiff(_match_exposure(read(here, y, x), there), there).astype(np.float32) / 255
-        )
-        match = np.clip(1.5 - cv2.blur(difference, (5, 5)) / MAX_DIFFERENCE, 0, 1)
+        warped = _match_exposure(read(here, y, x), there)
+        difference = cv2.absdiff(warped, there).astype(np.float32) / 255
+        match = np.clip(1.5 - cv2.blur(difference, (5, 5)) / _HALF_CONFIDENCE_DIFFERENCE, 0, 1)
         self.lost = 1 - float(match.mean())
         match[(x < -0.5) | (y < -0.5) | (x > here.shape[1] - 0.5) | (y > len(here) - 0.5)] = 0
-        self.borders_blank = sum(cv2.meanStdDev(x)[1].item() < BLANK for x in (here, there)) == 1
-        follows = match.mean() > SAME_SHOT and not self.borders_blank
-        self._confidence = lerp(LEAST_CONFIDENCE, 1, match) * follows
+        was_blank, is_blank = (cv2.meanStdDev(x)[1].item() < BLANK_DEVIATION for x in (here, there))
+        self.borders_blank = was_blank != is_blank
+        follows = match.mean() > _SAME_SHOT_CONFIDENCE and not self.borders_blank
+        self._confidence = lerp(_MIN_CONFIDENCE, 1, match) * follows
 
     def __call__(self, carried: Carried) -> Carried:
         confidence = np.full_like(self._confidence, carried.confidence)
@@ -431,6 +429,6 @@ class _Warp:
 
 
 def matte_source(models: str = EMBEDDED, video: Path | None = None) -> ParsedMattes:
-    """Return the mattes by the parser of a pack. What is found in the frames of a file is kept in the store."""
+    """Return the default mattes, by the parser of a pack of models. Results for a ``video`` file are kept in the store."""
     parser = load_parser(models)
     return ParsedMattes(parser, video and StoredClip(video, parser.fingerprint))

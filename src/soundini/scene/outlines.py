@@ -1,4 +1,8 @@
-"""The outlines of the parts of a scene: fitted to the colours of each frame, and then steadied along the flow."""
+"""Sharpen the parser's coarse outlines: fit them to the colours of each frame, and then smooth them along the optical flow.
+
+An outline here is the probability of some parts of the scene together, such as ground and water, at a small size.
+:class:`soundini.scene.layers.Layers` enlarges it to the frame.
+"""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
@@ -9,53 +13,38 @@ import numpy as np
 
 from soundini.base.pixels import box_above, flow_ends, grey, read
 from soundini.base.resize import fit_within, shrink
+from soundini.scene.exposure import brighten
 from soundini.scene.figures import Figure
 from soundini.scene.parts import FOREGROUND, total_share
-from soundini.scene.picture import brighten
 
 FIT_SIDE = 320
-"""Longer side of the small picture in which outlines are fitted. The sizes below are in its pixels."""
+"""Longer side of the small image in which outlines are fitted. The lengths below are in its pixels."""
+ABSENT_PROBABILITY = 0.01
+"""A part that stays below this probability everywhere is not in the frame."""
 
-WINDOW = 9
-"""Side of the squares over which a probability is averaged."""
-
-SAMPLE_STEP = 2
-"""Distance between the pixels whose colours are compared."""
-
-MAX_EDGE_SHIFT = 17
-"""Side of the squares within which an edge can move."""
-
-LIGHT_BINS = 6
-CHROMA_BINS = 20
-"""Steps of each of the two chroma channels in which colours are counted."""
-
-CHROMA_RANGE = 0.4
-"""Range of the chroma around grey that these steps cover."""
-
-RARE_COLOUR = 3e-4
-"""Frequency that is added to every colour, so that rare colours hardly move an edge."""
-
-EVIDENCE = (-6.0, 2.5)
-FIGURE_EVIDENCE = (-3.0, 3.0)
-"""Least and most that a colour adds to a logit. Scenery shrinks more easily than it grows; figures are parsed better."""
-
-FIT_ROUNDS = 3
-
-FIGURE_CONTRAST = 1.3
+_ABSENT_FIGURE_PROBABILITY = 0.33
+_MIN_FITTED_PROBABILITY = 0.1
+_AVERAGING_SIDE = 9
+_SAMPLE_STEP = 2
+"""Distance between the pixels whose colours are counted."""
+_MAX_EDGE_SHIFT = 17
+_FIT_ROUNDS = 3
+_LUMA_BINS = 6
+_CHROMA_BINS = 20
+_CHROMA_RANGE = 0.4
+"""Range around grey that the bins of each chroma channel cover."""
+_MIN_FREQUENCY = 3e-4
+"""Added to the frequency of every colour, so that rare colours hardly move an edge."""
+_SCENERY_EVIDENCE_LIMITS = (-6.0, 2.5)
+"""Least and most that a colour adds to a logit. Scenery shrinks more easily than it grows."""
+_FIGURE_EVIDENCE_LIMITS = (-3.0, 3.0)
+_FIGURE_CONTRAST = 1.3
 """Gain on a figure's probability before colours are compared, so that a white shirt in front of a white wall is no hole."""
-
-ABSENT = 0.01
-ABSENT_FIGURE = 0.33
-"""Largest probability of a part, and of figures, that the frame does not show at all."""
-
-LEAST_PROBABILITY = 0.1
-"""Below it, the edges of a part are not fitted by colour."""
-
-CHANGED = 0.1
-"""Difference in luminance along the flow from which a neighbouring frame has no say about a pixel."""
+_MAX_LUMINANCE_CHANGE = 0.1
+"""Difference along the flow, in [0, 1], from which a neighbouring frame has no influence on a pixel."""
 
 Outlines = Callable[[tuple[str, ...]], np.ndarray | None]
-"""Returns the probability of some parts together at :data:`FIT_SIDE`, or None if they are absent. Do not change it."""
+"""Returns the outline of the named parts, or None if they are absent. The result may be shared, so do not change it."""
 
 
 def are_figures(names: Sequence[str]) -> bool:
@@ -64,7 +53,7 @@ def are_figures(names: Sequence[str]) -> bool:
 
 @dataclass(frozen=True, eq=False)
 class FittedOutlines:
-    """The :data:`Outlines` of one frame by itself, without its exact figures. Each is fitted when it is first asked for.
+    """The :data:`Outlines` of a single frame, without the figures that have exact mattes. Each is fitted on demand.
 
     Args:
         probabilities: ``[10, h, w]``.
@@ -74,12 +63,12 @@ class FittedOutlines:
     probabilities: np.ndarray
     picture: np.ndarray
     figures: Sequence[Figure] = ()
-    _known: dict[tuple[str, ...], np.ndarray | None] = field(default_factory=dict, init=False)
+    _cache: dict[tuple[str, ...], np.ndarray | None] = field(default_factory=dict, init=False)
 
     def __call__(self, names: tuple[str, ...]) -> np.ndarray | None:
-        if names not in self._known:
-            self._known[names] = self._fit(names)
-        return self._known[names]
+        if names not in self._cache:
+            self._cache[names] = self._fit(names)
+        return self._cache[names]
 
     @cached_property
     def light(self) -> np.ndarray:
@@ -88,9 +77,8 @@ class FittedOutlines:
     @cached_property
     def _small(self) -> np.ndarray:
         small = fit_within(self.picture, FIT_SIDE)
-        return (
-            np.multiply(brighten(small), np.float32(1 / 255)) if small.dtype == np.uint8 else small
-        )
+        is_bytes = small.dtype == np.uint8
+        return np.multiply(brighten(small), np.float32(1 / 255)) if is_bytes else small
 
     @cached_property
     def _bins(self) -> np.ndarray:
@@ -101,16 +89,17 @@ class FittedOutlines:
         for figure in self.figures:
             if figure.exact_part in names:
                 coarse = np.maximum(coarse - shrink(figure.alpha, coarse.shape[::-1]), 0)
-        if coarse.max() < (ABSENT_FIGURE if are_figures(names) else ABSENT):
+        least = _ABSENT_FIGURE_PROBABILITY if are_figures(names) else ABSENT_PROBABILITY
+        if coarse.max() < least:
             return None
         part = cv2.resize(np.asarray(coarse, np.float32), self._bins.shape[::-1])
         box = surroundings(part)
         if are_figures(names):
-            likely = np.clip(FIGURE_CONTRAST * (part[box] - 0.5) + 0.5, 0, 1)
-            part[box] = _fit_colours(likely, self._bins[box], FIGURE_EVIDENCE)
+            likely = np.clip(_FIGURE_CONTRAST * (part[box] - 0.5) + 0.5, 0, 1)
+            part[box] = _fit_colours(likely, self._bins[box], _FIGURE_EVIDENCE_LIMITS)
         else:
-            for _ in range(FIT_ROUNDS):
-                part[box] = _fit_colours(part[box], self._bins[box], EVIDENCE)
+            for _ in range(_FIT_ROUNDS):
+                part[box] = _fit_colours(part[box], self._bins[box], _SCENERY_EVIDENCE_LIMITS)
         return part
 
 
@@ -122,46 +111,47 @@ class SteadyOutlines:
         neighbours: each with the flow from this frame to it, ``[h, w, 2]`` of any size.
     """
 
-    own: FittedOutlines
+    current: FittedOutlines
     neighbours: Sequence[tuple[FittedOutlines, np.ndarray]]
 
     def __call__(self, names: tuple[str, ...]) -> np.ndarray | None:
-        if (own := self.own(names)) is None or not self.neighbours:
-            return own
-        steady = own.copy()
+        if (current := self.current(names)) is None or not self.neighbours:
+            return current
+        steady = current.copy()
         for (other, _), (places, weight) in zip(self.neighbours, self._warps, strict=True):
             if (theirs := other(names)) is not None:
-                cv2.accumulateProduct(read(theirs, *places) - own, weight, steady)
+                cv2.accumulateProduct(read(theirs, *places) - current, weight, steady)
         return steady
 
     @cached_property
     def _warps(self) -> list[tuple[tuple[np.ndarray, np.ndarray], np.ndarray]]:
-        """Where each pixel is in each neighbour, and the weight of what is there."""
-        height, width = self.own.light.shape
+        """For each neighbour, where each pixel lies in it, and the weight of its value there."""
+        height, width = self.current.light.shape
         warps = []
         for other, flow in self.neighbours:
             flow = cv2.multiply(flow, (width / flow.shape[1], height / len(flow), 0, 0))
             places = flow_ends(cv2.resize(flow, (width, height)))
-            difference = cv2.absdiff(read(other.light, *places), self.own.light)
-            weight = (2 - cv2.blur(difference, (3, 3)) * (2 / CHANGED)).clip(0, 1)
+            difference = cv2.absdiff(read(other.light, *places), self.current.light)
+            weight = (2 - cv2.blur(difference, (3, 3)) * (2 / _MAX_LUMINANCE_CHANGE)).clip(0, 1)
             warps.append((places, weight / (1 + len(self.neighbours))))
         return warps
 
 
 def surroundings(part: np.ndarray) -> tuple[slice, ...]:
     """Return the rows and columns within which the edges of a part can move."""
-    box = box_above(part, LEAST_PROBABILITY, MAX_EDGE_SHIFT) or (slice(0, MAX_EDGE_SHIFT),) * 2
+    corner = (slice(0, _MAX_EDGE_SHIFT),) * 2
+    box = box_above(part, _MIN_FITTED_PROBABILITY, _MAX_EDGE_SHIFT) or corner
     # The same pixels are sampled wherever the part is, or its edges would flicker.
-    return tuple(slice(each.start // SAMPLE_STEP * SAMPLE_STEP, each.stop) for each in box)
+    return tuple(slice(each.start // _SAMPLE_STEP * _SAMPLE_STEP, each.stop) for each in box)
 
 
-def _colour_bins(picture: np.ndarray) -> np.ndarray:
-    """Return the bin of each colour of a picture in [0, 1]. The bins are coarse enough to be counted."""
-    light, *chroma = cv2.split(cv2.cvtColor(picture, cv2.COLOR_RGB2YCrCb))
-    bins = np.floor(LIGHT_BINS * light).clip(0, LIGHT_BINS - 1)
+def _colour_bins(image: np.ndarray) -> np.ndarray:
+    """Return the bin of each colour of an image in [0, 1]. The bins are coarse enough to be counted."""
+    light, *chroma = cv2.split(cv2.cvtColor(image, cv2.COLOR_RGB2YCrCb))
+    bins = np.floor(_LUMA_BINS * light).clip(0, _LUMA_BINS - 1)
     for channel in chroma:
-        steps = np.rint(CHROMA_BINS * ((channel - 0.5) / CHROMA_RANGE + 0.5))
-        bins = CHROMA_BINS * bins + steps.clip(0, CHROMA_BINS - 1)
+        steps = np.rint(_CHROMA_BINS * ((channel - 0.5) / _CHROMA_RANGE + 0.5))
+        bins = _CHROMA_BINS * bins + steps.clip(0, _CHROMA_BINS - 1)
     return bins.astype(np.intp)
 
 
@@ -169,15 +159,16 @@ def _fit_colours(part: np.ndarray, bins: np.ndarray, evidence: tuple[float, floa
     """Move the edges of a part, by how often each colour is seen inside it and around it."""
     if part.min() > 0.5 or part.max() < 0.5:
         return part
-    samples = np.s_[::SAMPLE_STEP, ::SAMPLE_STEP]
+    samples = np.s_[::_SAMPLE_STEP, ::_SAMPLE_STEP]
     sampled = bins[samples].ravel()
 
     def frequencies(weights: np.ndarray) -> np.ndarray:
-        counts = np.bincount(sampled, weights.ravel(), LIGHT_BINS * CHROMA_BINS**2)
-        return counts / (counts.sum() + 1) + RARE_COLOUR
+        counts = np.bincount(sampled, weights.ravel(), _LUMA_BINS * _CHROMA_BINS**2)
+        return counts / (counts.sum() + 1) + _MIN_FREQUENCY
 
-    nearby = cv2.blur(part, (MAX_EDGE_SHIFT, MAX_EDGE_SHIFT))
-    inside = frequencies(np.square(np.square(cv2.blur(part, (WINDOW, WINDOW))[samples])))
+    nearby = cv2.blur(part, (_MAX_EDGE_SHIFT, _MAX_EDGE_SHIFT))
+    averaged = cv2.blur(part, (_AVERAGING_SIDE, _AVERAGING_SIDE))
+    inside = frequencies(np.square(np.square(averaged[samples])))
     around = frequencies(np.square(1 - part[samples]) * np.clip(8 * nearby[samples], 0, 1))
     logits = np.clip(2 * np.log(inside / around), *evidence).astype(np.float32)
     logits = cv2.blur(logits.take(bins), (3, 3))

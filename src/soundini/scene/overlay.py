@@ -1,4 +1,4 @@
-"""What lies over the footage and is no part of the scene, such as a caption or a logo."""
+"""Keep a caption or a logo out of an edit: remove it from the frame first, and lay it over the result afterwards."""
 
 from dataclasses import dataclass
 from functools import cached_property
@@ -9,29 +9,24 @@ import numpy as np
 from soundini.base.pixels import box_above
 from soundini.base.resize import shrink
 
-_SOLID = 0.9
-"""Alpha from which nothing of the scene shows through it."""
-_HALO = 0.008
-"""Picture heights around it in which the colours and the mattes still show it."""
+_OPAQUE_ALPHA = 0.9
+_HALO_WIDTH = 0.008
+"""Distance around an overlay, in frame heights, within which it still disturbs colours and mattes."""
 
 
 @dataclass(frozen=True, eq=False)
 class Overlay:
-    """An edit works on the scene without it, and lays it back over the result.
-
-    Shape:
-        ``alpha``: ``float32 [H, W]`` in [0, 1].
-    """
+    """A caption or a logo, given by its alpha: ``float32 [H, W]`` in [0, 1]."""
 
     alpha: np.ndarray
 
     @cached_property
     def is_solid(self) -> np.ndarray:
-        return self.alpha > _SOLID
+        return self.alpha > _OPAQUE_ALPHA
 
     def fill(self, field: np.ndarray) -> np.ndarray:
-        """Continue a matte or a picture of any size beneath it and its halo, from the nearest place beyond them."""
-        reach = round(_HALO * len(field)) + 1
+        """Inpaint the overlay and its halo in a matte or an image of any size, from the nearest pixels outside."""
+        reach = round(_HALO_WIDTH * len(field)) + 1
         hole = shrink(self.alpha, field.shape[1::-1]) > 0.1
         hole = cv2.dilate(hole.view(np.uint8), np.ones((2 * reach + 1,) * 2, np.uint8))
         if (box := box_above(hole, 0, margin=1)) is None or hole[box].all():
@@ -44,7 +39,7 @@ class Overlay:
         return filled
 
     def lift_from(self, frame: np.ndarray) -> np.ndarray:
-        """Return a frame without it. Only what :meth:`lay_over` puts back in full has changed."""
+        """Return a frame without the overlay. Only the pixels that :meth:`lay_over` fully restores are changed."""
         return cv2.copyTo(self.fill(frame), self.is_solid.view(np.uint8), frame.copy())
 
     def lay_over(self, edited: np.ndarray, source: np.ndarray) -> np.ndarray:

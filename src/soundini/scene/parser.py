@@ -1,4 +1,4 @@
-"""Segment frames into sky, ground, water and other parts."""
+"""Segment frames into sky, ground, water and other parts, with a small network that runs in OpenCV."""
 
 import hashlib
 from math import sqrt
@@ -16,9 +16,6 @@ from soundini.scene.parts import PARTS
 FOLDER = "scene"
 WEIGHTS_FILE = "scene.safetensors"
 
-INPUT_PIXELS = 384 * 224
-"""Approximate size of the network's input."""
-
 CERTAINTY = 1.1
 """Factor on the logits. Label smoothing leaves the network less sure than it should be."""
 
@@ -32,31 +29,34 @@ _BACKBONE_EPS = 1e-3
 
 
 class Parser(Protocol):
-    """Segments single frames into :data:`soundini.scene.parts.PARTS`. Pictures are ``uint8 [H, W, 3]``."""
+    """Segments single images, ``uint8 [H, W, 3]``, into :data:`soundini.scene.parts.PARTS`."""
 
     fingerprint: str
-    """Changes with anything, other than the picture and the release, that the probabilities depend on."""
+    """A hash of all that the probabilities depend on, apart from the image and the release."""
 
-    def input_size(self, picture: np.ndarray) -> tuple[int, int]:
-        """Return the width and height to which a picture is resized for :meth:`parse_resized`."""
-        ...
+    input_pixels: int = 384 * 224
+    """Approximate size of the network's input."""
 
-    def output_size(self, picture: np.ndarray) -> tuple[int, int]:
-        """Return the width and height of the probabilities of a picture that is not resized yet."""
-        width, height = self.input_size(picture)
+    def input_size(self, image: np.ndarray) -> tuple[int, int]:
+        """Return the width and height to which an image is resized for :meth:`parse_resized`."""
+        return input_size(image, self.input_pixels)
+
+    def output_size(self, image: np.ndarray) -> tuple[int, int]:
+        """Return the width and height of the probabilities of an image that is not resized yet."""
+        width, height = self.input_size(image)
         return width // 2, height // 2
 
-    def parse_resized(self, picture: np.ndarray) -> np.ndarray:
-        """Parse a picture that has its :meth:`input_size`."""
+    def parse_resized(self, image: np.ndarray) -> np.ndarray:
+        """Parse an image that has its :meth:`input_size`."""
         ...
 
-    def parse_with_features(self, picture: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-        """Parse a picture whose sides are multiples of 32, and also return maps of what it is told by, of any size."""
-        return (parts := self.parse_resized(picture)), parts
+    def parse_with_features(self, image: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+        """Parse an image whose sides are multiples of 32, and also return the network's feature maps."""
+        return (parts := self.parse_resized(image)), parts
 
-    def __call__(self, picture: np.ndarray) -> np.ndarray:
+    def __call__(self, image: np.ndarray) -> np.ndarray:
         """Return the probability of each part at each place, as ``float32 [10, h, w]``."""
-        return self.parse_resized(shrink(picture, self.input_size(picture)))
+        return self.parse_resized(shrink(image, self.input_size(image)))
 
 
 class SceneParser(Parser):
@@ -77,21 +77,18 @@ class SceneParser(Parser):
         digest = hashlib.blake2b((folder / WEIGHTS_FILE).read_bytes(), digest_size=12)
         return cls(Network(graph, logits, features), digest.hexdigest())
 
-    def input_size(self, picture: np.ndarray) -> tuple[int, int]:
-        return input_size(picture)
+    def parse_resized(self, image: np.ndarray) -> np.ndarray:
+        return self.parse_with_features(image)[0]
 
-    def parse_resized(self, picture: np.ndarray) -> np.ndarray:
-        return self.parse_with_features(picture)[0]
-
-    def parse_with_features(self, picture: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-        frame = picture.transpose(2, 0, 1).astype(np.float32, order="C") / 127.5 - 1
+    def parse_with_features(self, image: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+        frame = image.transpose(2, 0, 1).astype(np.float32, order="C") / 127.5 - 1
         logits, features = self._network.run(frame)
         return softmax(CERTAINTY * logits, 0), features
 
 
 def _backbone(graph: Graph) -> list[Value]:
     """Add EfficientNet-Lite0, and return the output of each stage."""
-    stem = _normed(graph, graph.input, "backbone.conv_stem", "backbone.bn1", stride=2)
+    stem = _conv_norm(graph, graph.input, "backbone.conv_stem", "backbone.bn1", stride=2)
     x = graph.relu6(stem)
     outputs = []
     for stage, (blocks, stride) in enumerate(_STAGES):
@@ -101,7 +98,7 @@ def _backbone(graph: Graph) -> list[Value]:
             y = x
             for number, layer in enumerate(layers, 1):
                 step = stride if layer == "conv_dw" and block == 0 else 1
-                y = _normed(graph, y, f"{name}.{layer}", f"{name}.bn{number}", stride=step)
+                y = _conv_norm(graph, y, f"{name}.{layer}", f"{name}.bn{number}", stride=step)
                 if number < len(layers):
                     y = graph.relu6(y)
             x = graph.add(y, x) if block else y
@@ -109,7 +106,7 @@ def _backbone(graph: Graph) -> list[Value]:
     return outputs
 
 
-def _normed(graph: Graph, x: Value, name: str, norm: str, stride: int) -> Value:
+def _conv_norm(graph: Graph, x: Value, name: str, norm: str, stride: int) -> Value:
     """Add a convolution of the backbone, with TensorFlow's ``SAME`` padding for even sides."""
     *_, side = graph.weights[f"{name}.weight"].shape
     before = (side - stride) // 2
@@ -134,7 +131,7 @@ def _decoder(graph: Graph, stages: list[Value]) -> tuple[Value, Value]:
         x = _separable(graph, x, f"mixes.{level}")
     logits = graph.upsample(graph.conv(x, "last"))
     features = graph.concat([x, stages[1], graph.upsample(stages[2])])
-    if "outline.last.weight" not in graph.weights:  # a pack's own parser may lack them
+    if "outline.last.weight" not in graph.weights:  # a pack's parser may lack this last stage
         return logits, features
     finest = graph.relu(graph.conv(stages[0], "outline.skip.0", norm="outline.skip.1"))
     x = graph.add(graph.upsample(graph.conv(x, "outline.narrow")), finest)
@@ -147,19 +144,19 @@ def _separable(graph: Graph, x: Value, name: str) -> Value:
     return graph.relu(graph.conv(x, f"{name}.1.0", norm=f"{name}.1.1"))
 
 
-def input_size(picture: np.ndarray, pixels: int = INPUT_PIXELS) -> tuple[int, int]:
+def input_size(image: np.ndarray, pixels: int) -> tuple[int, int]:
     """Return the width and height of the network's input, which are multiples of its coarsest stride.
 
     Each is at least two strides, so that no feature map has a side of one pixel.
     """
-    height, width = picture.shape[:2]
+    height, width = image.shape[:2]
     scale = sqrt(pixels / (height * width)) / 32
     return max(2, round(width * scale)) * 32, max(2, round(height * scale)) * 32
 
 
 def load_parser(models: str = EMBEDDED) -> SceneParser:
     """Load the parser in the folder of a pack, or the embedded one for models that have none of their own."""
-    return _loaded(weights_file(models))
+    return _load_cached(weights_file(models))
 
 
 def weights_file(models: str = EMBEDDED) -> Path:
@@ -169,5 +166,5 @@ def weights_file(models: str = EMBEDDED) -> Path:
 
 
 @once_per_file(2)
-def _loaded(file: Path) -> SceneParser:
+def _load_cached(file: Path) -> SceneParser:
     return SceneParser.load(file.parent)

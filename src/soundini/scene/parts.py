@@ -1,4 +1,8 @@
-"""The parts into which a scene is parsed."""
+"""Name the parts of a scene, which are the classes of the scene parser.
+
+Throughout ``scene/``, ``parts`` or ``shares`` is the probability of each part at each place, ``[10, h, w]``, and ``front`` is
+the probability of all figures together: people, animals and vehicles.
+"""
 
 import cv2
 import numpy as np
@@ -34,7 +38,10 @@ def total_share(shares: np.ndarray, *names: str) -> np.ndarray:
 
 
 def with_front(shares: np.ndarray, front: np.ndarray) -> np.ndarray:
-    """Give the figures another total share, and the scenery the rest. Each is split into its parts as it is there or nearby."""
+    """Rescale the parts so that the figures add up to ``front``, and the scenery to the rest.
+
+    Within each group, the parts keep the proportions that they have at that place or nearby.
+    """
     result = np.stack([cv2.scaleAdd(cv2.blur(x, (15, 15)), 0.1, x) + 1e-6 for x in shares])
     for kinds, total in ((IS_FIGURE, front), (~IS_FIGURE, 1 - front)):
         result[kinds] *= total / result[kinds].sum(0)

@@ -1,4 +1,8 @@
-"""Propagate a matte from keyframes to the frames between them. The parser, followed objects and tracked masks all do it here."""
+"""Propagate a matte from keyframes to the frames between them.
+
+The scene parser, followed objects and tracked masks all do it here, each with its own optical flow. To *carry* a matte is to
+warp it along that flow from frame to frame.
+"""
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import islice, pairwise
@@ -8,7 +12,7 @@ import numpy as np
 
 from soundini.base.pixels import lerp
 
-_LEAST_WEIGHT = 1e-5
+_MIN_WEIGHT = 1e-5
 """Added to both confidences, so that distance in time decides where the flow fails from both sides."""
 
 
@@ -26,11 +30,11 @@ Guesses = Sequence[tuple[Carried, Carried]]
 """For each frame between two keyframes, what is carried there from the first and from the last."""
 
 FindKeyframe = Callable[[Sequence[int], Guesses], tuple[int, np.ndarray] | None]
-"""Returns the place of a further keyframe among some frames, and its matte; or None if the guesses are good enough."""
+"""Returns the index of a further keyframe among some frames, and its matte; or None if the guesses are good enough."""
 
 
 def carry(matte: np.ndarray, frames: Sequence[int], move: Move) -> Iterator[Carried]:
-    """Yield the matte of the first of some frames in each of the others."""
+    """Carry the matte of the first frame to each of the other frames."""
     carried = Carried(matte)
     for here, there in pairwise(frames):
         carried = move(carried, here, there)
@@ -48,27 +52,29 @@ def propagate(
     """Yield the mattes between two keyframes: both are carried to each frame, and mixed by distance and confidence.
 
     Args:
-        forwards: what :func:`carry` yields for the first keyframe. It is often known, as the guess by which the last is found.
-        frames: begin and end with the keyframes, in either direction of time.
-        reverse: holds what is carried from the last keyframe, which may be too much for the memory.
+        forwards: what :func:`carry` yields for the first keyframe. Callers often have it already.
+        last: the matte of the last keyframe.
+        frames: the frame numbers from one keyframe to the other, in either direction of time.
+        find_keyframe: may split the frames at a further keyframe.
+        reverse: reverses what is carried from the last keyframe. The default holds it all in memory.
     """
     backwards = reverse(carry(last, frames[:0:-1], move))
     guesses = zip(islice(forwards, len(frames) - 2), backwards, strict=True)
     if find_keyframe and len(frames) > 2:
         guesses = list(guesses)
         if found := find_keyframe(frames, guesses):
-            place, middle = found
-            head, tail = frames[: place + 1], frames[place:]
+            index, middle = found
+            head, tail = frames[: index + 1], frames[index:]
             yield from propagate((each for each, _ in guesses), middle, head, move, find_keyframe)
             yield middle
             yield from propagate(carry(middle, tail, move), last, tail, move, find_keyframe)
             return
-    for place, (earlier, later) in enumerate(guesses, 1):
-        yield mix(earlier, later, place / (len(frames) - 1))
+    for index, (earlier, later) in enumerate(guesses, 1):
+        yield mix(earlier, later, index / (len(frames) - 1))
 
 
-def mix(earlier: Carried, later: Carried, way: float) -> np.ndarray:
+def mix(earlier: Carried, later: Carried, progress: float) -> np.ndarray:
     """Mix what is carried to a frame from both sides, given the fraction of the way to the later keyframe."""
-    early = (1 - way) * (earlier.confidence + _LEAST_WEIGHT)
-    late = way * (later.confidence + _LEAST_WEIGHT)
+    early = (1 - progress) * (earlier.confidence + _MIN_WEIGHT)
+    late = progress * (later.confidence + _MIN_WEIGHT)
     return lerp(earlier.matte, later.matte, late / (early + late))

@@ -1,4 +1,8 @@
-"""What is known of a shot once it is read: its bars, fades and colours, and the camera's way through it."""
+"""Hold what is known of one shot: its bars, fades and tint, the camera's path, and small copies of a few frames.
+
+The *stage* is the image that effects draw on: a frame without its bars, fade and roll (:mod:`soundini.scene.stage`). A *match*
+is the motion between two frames, and points are complex numbers (:mod:`soundini.scene.matching`).
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -12,58 +16,60 @@ import numpy as np
 from soundini.base.runs import runs
 from soundini.scene.matching import Match, Motion
 from soundini.scene.picture import (
-    BLANK,
+    BLANK_DEVIATION,
     WHOLE,
     Edges,
-    fades,
+    find_image_edges,
     has_bars,
     is_card,
     is_page,
+    measure_fades,
     monochrome_tones,
-    picture_edges,
     within,
 )
 from soundini.scene.stage import Stage
 
-SAMPLES = 4
-"""Copies in which bars and colours are looked for, at most."""
-MAX_VIEWS = 8
-"""Copies by which a shot is framed and surveyed, at most."""
-CLEAR = 0.8
-"""Fraction of the scene from which a fading frame shows where things are."""
-ROLLS = np.radians((2.0, 20.0))
-"""Roll from which a shot is levelled, and the most that is taken back."""
-SURE = (0.5, 0.8)
-"""Likeness of two frames from which their roll counts, and from which it counts fully."""
-PAN = 0.1
-"""Deviation of the camera's way to the side, picture heights, from which it pans rather than shakes."""
-LEVELLING_WAY = 0.3
-"""Way to the side, picture heights, after which a third of the roll is left."""
-SHAKE_FRAMES = 25
-"""Frames over which a shaking camera gets nowhere."""
-STRAIGHT = 0.03
-"""Movement across the direction of scrolling, as a fraction of that along it, at most. No hand holds a camera so straight."""
-MARK_LEVELS = 8
-"""Grey levels that count as one brightness in the mark of a frame."""
+CLEAR_OPACITY = 0.8
+"""Opacity from which a fading frame shows the scene well enough to be analysed."""
 BY_FRAME = ("fades", "is_hidden", "dissolved", "marks")
-"""The fields of a shot that have a row for each frame."""
+"""The fields of a shot that have an entry for each frame."""
+
+_MAX_SAMPLES = 4
+"""Copies in which bars and tints are looked for."""
+_MAX_VIEWS = 8
+_MIN_ROLL = np.radians(2.0)
+"""A shot that rolls less is not levelled."""
+_MAX_ROLL = np.radians(20.0)
+_ROLL_LIKENESS_RAMP = (0.5, 0.8)
+"""Likeness of two frames over which the weight of their roll rises from 0 to 1."""
+_MIN_PAN_DEVIATION = 0.1
+"""Standard deviation of the camera's sideways position, in frame heights, from which it pans rather than shakes."""
+_ROLL_DECAY_DISTANCE = 0.3
+"""Frame heights of panning after which a third of the measured roll is left."""
+_SHAKE_FRAMES = 25
+"""Frames over which the shaking of a camera averages out."""
+_MAX_SCROLL_SLANT = 0.03
+"""Movement across the direction of scrolling, relative to that along it. No hand holds a camera so straight."""
+_MARK_STEP_LEVELS = 8
+"""Grey levels that count as one brightness in the checksum of a frame."""
 
 
 @dataclass(frozen=True, eq=False)
 class ShotFootage:
-    """What is kept of a shot. Its frames are counted from its first.
+    """One analysed shot. Frame numbers count from its first frame.
 
     Args:
-        first: number of its first frame in what was read.
-        frame_aspect: width of a frame divided by its height, as it is shown.
+        first: number of its first frame in the part of the video that was read.
+        frame_aspect: displayed width of a frame divided by its height.
+        tones: the colours of a monochrome film from black to white, or None for a colour film.
         matches: of each frame but the last with the next.
-        fades: see :func:`soundini.scene.picture.fades`.
-        is_hidden: whether a flash, a dissolve or something else spoils a frame.
-        dissolved: the share of the later shot in each frame that mixes two, and 0 in all others.
-        marks: a number for each frame that differs between clips, and not between the sizes at which one is read.
-        copies: small copies of frames that show the scene, as JPEG.
-        is_level: whether the camera's roll is taken back.
-        idle: the runs of its frames that no sound edits. Nothing is looked for in them.
+        fades: the opacity of the scene in each frame, and the grey level that it fades to: ``[T, 2]``.
+        is_hidden: whether a flash, a dissolve or something else hides the scene in each frame.
+        dissolved: the share of the later shot in each frame of a dissolve, and 0 in all others.
+        marks: a checksum of each frame, which does not depend on the size at which the video is read.
+        copies: small JPEG copies of some frames that show the scene, by frame number.
+        is_level: whether the stage undoes the camera's roll.
+        idle: the runs of frames that no sound edits. Nothing is looked for in them.
     """
 
     first: int
@@ -93,7 +99,11 @@ class ShotFootage:
         return ~np.isin(range(len(self)), [frame for run in self.idle for frame in run])
 
     def only_where(self, is_edited: np.ndarray, *, keeps_copies: bool) -> ShotFootage:
-        """Return the shot with only some frames edited. Each run of them is extended to hold a copy."""
+        """Return the shot with only some frames edited. Each run of edited frames is extended to hold a copy.
+
+        Args:
+            keeps_copies: whether the copies of idle frames stay too.
+        """
         is_edited, frames = is_edited.copy(), np.array([*self.copies])
         for first, stop in runs(is_edited):
             nearest = frames[np.abs(frames - (first + stop - 1) / 2).argmin()]
@@ -119,35 +129,35 @@ class ShotFootage:
 
     @property
     def aspect(self) -> float:
-        """Width of the picture between the bars, divided by its height."""
+        """Width of the image between the bars, divided by its height."""
         left, top, right, bottom = self.edges
         return self.frame_aspect * (right - left) / (bottom - top)
 
     def stage(self, frame: int, pixel_aspect: float = 1.0) -> Stage:
-        shown, veil = self.fades[frame].tolist()
-        return Stage(self.edges, pixel_aspect, float(self._roll[frame]), self._room, shown, veil)
+        roll, (shown, veil) = float(self._roll[frame]), self.fades[frame].tolist()
+        return Stage(self.edges, pixel_aspect, roll, self._shrink_factor, shown, veil)
 
     def copy(self, frame: int) -> np.ndarray:
-        return _decoded(self.copies[frame])
+        return _decode(self.copies[frame])
 
-    def glimpses(self, most: int) -> dict[int, np.ndarray]:
-        """Return ``most`` of the copies, or all if there are fewer, spread evenly, by their frames."""
-        return {frame: self.copy(frame) for frame in spread_evenly(list(self.copies), most)}
+    def sample_images(self, most: int) -> dict[int, np.ndarray]:
+        """Return up to ``most`` evenly spread copies without their bars, by frame number."""
+        frames = spread_evenly(list(self.copies), most)
+        return {frame: self.stage(frame).inside(self.copy(frame)) for frame in frames}
 
     @property
     def views(self) -> list[int]:
-        """The frames whose copies are parsed to decide something for the whole shot. They are spread evenly."""
+        """The evenly spread frames whose copies are parsed to decide something for the whole shot."""
         frames = list(self.copies)
-        return frames[:: -(-len(frames) // MAX_VIEWS)]
+        return frames[:: -(-len(frames) // _MAX_VIEWS)]
 
     @property
     def is_card(self) -> bool:
-        """Whether it is a title, or as empty as one."""
-        glimpses = self.glimpses(SAMPLES).values()
-        return all(is_card(each[within(self.edges, each.shape)]) for each in glimpses)
+        """Whether the shot is a title card, or as empty as one."""
+        return all(map(is_card, self.sample_images(_MAX_SAMPLES).values()))
 
     def picture(self, frame: int) -> np.ndarray:
-        """Return one of the copies as it is on the stage."""
+        """Return the copy of a frame as it appears on the stage."""
         stage = self.stage(frame)
         decoded = self.copy(frame)
         height = len(stage.inside(decoded))
@@ -155,16 +165,16 @@ class ShotFootage:
         return stage.unfaded(stage.levelled(stage.fitted(decoded, size)))
 
     def to_stage(self, frame: int, points: np.ndarray) -> np.ndarray:
-        """Return where points of a frame are on the stage. For points, see :mod:`soundini.scene.matching`."""
-        return (points - self._middle) * self._turns[frame]
+        """Return where points of a frame lie on the stage."""
+        return (points - self._middle) * self._stage_factors[frame]
 
     def to_frame(self, frame: int, points: np.ndarray) -> np.ndarray:
-        return points / self._turns[frame] + self._middle
+        return points / self._stage_factors[frame] + self._middle
 
     @cached_property
     def moved(self) -> np.ndarray:
         """Shift of the scene on the stage since the first frame (right, down), in its heights: ``[T, 2]``."""
-        way = np.cumsum([0j, *(self._shifts * self._turns[1:])])
+        way = np.cumsum([0j, *(self._shifts * self._stage_factors[1:])])
         return np.stack([np.real(way), np.imag(way)], 1)
 
     @cached_property
@@ -183,32 +193,34 @@ class ShotFootage:
         return np.array([match.motion.at(self._middle) for match in self.matches], complex)
 
     @cached_property
-    def _turns(self) -> np.ndarray:
-        return np.exp(-1j * self._roll) / (self._room * (self.edges[3] - self.edges[1]))
+    def _stage_factors(self) -> np.ndarray:
+        """The complex factor for each frame that rotates and scales its points onto the stage."""
+        return np.exp(-1j * self._roll) / (self._shrink_factor * (self.edges[3] - self.edges[1]))
 
     @cached_property
-    def _room(self) -> float:
+    def _shrink_factor(self) -> float:
         most = float(np.abs(self._roll).max())
         return float(np.cos(most) + max(self.aspect, 1 / self.aspect) * np.sin(most))
 
     @cached_property
     def _roll(self) -> np.ndarray:
-        """The roll that is taken back in each frame. The camera is thought to be level as a rule."""
+        """The roll that is undone in each frame, in radians. The median roll is taken to be level."""
         if not self.is_level or len(self) < 2:
             return np.zeros(len(self))
-        sure = np.interp([match.likeness for match in self.matches], SURE, (0, 1))
-        steps = sure * [match.motion.twist.imag for match in self.matches]
-        # The ground turns in the picture of a camera that looks down and pans, although the horizon stays level.
-        aside = np.real(self._shifts)
-        way = aside.cumsum() - aside.cumsum().mean()
-        steps -= aside * (way * steps.cumsum()).mean() * way.var() / (way.var() ** 2 + PAN**4)
-        speed = cv2.blur(aside[:, None], (1, SHAKE_FRAMES))[:, 0]
+        likeness = [match.likeness for match in self.matches]
+        confidence = np.interp(likeness, _ROLL_LIKENESS_RAMP, (0, 1))
+        steps = confidence * [match.motion.twist.imag for match in self.matches]
+        # The ground turns in the image of a camera that looks down and pans, although the horizon stays level.
+        sideways = np.real(self._shifts)
+        position = sideways.cumsum() - sideways.cumsum().mean()
+        covariance, variance = (position * steps.cumsum()).mean(), position.var()
+        steps -= sideways * covariance * variance / (variance**2 + _MIN_PAN_DEVIATION**4)
+        speed = cv2.blur(sideways[:, None], (1, _SHAKE_FRAMES))[:, 0]
         roll = [0.0]
-        for step, kept in zip(steps, np.exp(-np.abs(speed) / LEVELLING_WAY), strict=True):
+        for step, kept in zip(steps, np.exp(-np.abs(speed) / _ROLL_DECAY_DISTANCE), strict=True):
             roll.append(kept * roll[-1] + step)
         roll = np.array(roll) - np.median(roll)
-        least, most = ROLLS
-        return roll.clip(-most, most) * (np.abs(roll).max() >= least)
+        return roll.clip(-_MAX_ROLL, _MAX_ROLL) * (np.abs(roll).max() >= _MIN_ROLL)
 
 
 def spread_evenly(frames: Sequence[int], most: int) -> list[int]:
@@ -217,54 +229,55 @@ def spread_evenly(frames: Sequence[int], most: int) -> list[int]:
     return [frames[number * len(frames) // count] for number in range(count)]
 
 
-def shots_of(
+def analyse_shots(
     spans: Sequence[tuple[int, int]],
     frame_aspect: float,
     matches: Sequence[Match],
-    light: np.ndarray,
+    thumbnails: np.ndarray,
     overlays: np.ndarray,
     is_hidden: np.ndarray,
     dissolved: np.ndarray,
     copies: Mapping[int, np.ndarray],
 ) -> list[ShotFootage]:
-    """Look at each shot of a video.
+    """Measure the bars, fades and tint of each shot, and choose its copies.
 
     Args:
-        spans: first frame of each, and one past the last.
+        spans: the first frame of each shot, and one past its last.
         matches: of each frame with the one before.
-        light: a thumbnail of each frame, ``uint8 [T, h, w]``.
-        overlays: see :func:`soundini.scene.picture.overlays`.
+        thumbnails: the luminance of each frame, ``uint8 [T, h, w]``.
+        overlays: where a logo or a caption lies on an otherwise blank frame, ``bool [T, h, w]``.
         copies: of some frames, at least one in each shot, as JPEG.
     """
     shots: list[ShotFootage] = []
     for first, stop in spans:
         kept = [n for n in range(first, stop) if n in copies]
         kept = [n for n in kept if not (is_hidden[n] or dissolved[n] or overlays[n].any())] or kept
-        contrasts = {n: float(light[n].std()) for n in kept}
-        bright = [n for n in kept if contrasts[n] >= CLEAR * max(contrasts.values())]
-        samples = [_decoded(copies[n]) for n in spread_evenly(bright, SAMPLES)]
-        edges = picture_edges(samples)
+        contrasts = {n: float(thumbnails[n].std()) for n in kept}
+        bright = [n for n in kept if contrasts[n] >= CLEAR_OPACITY * max(contrasts.values())]
+        samples = [_decode(copies[n]) for n in spread_evenly(bright, _MAX_SAMPLES)]
+        edges = find_image_edges(samples)
         # In a dark shot, the edge of a bar cannot be seen.
         if edges == WHOLE and shots and all(has_bars(each, shots[-1].edges) for each in samples):
             edges = shots[-1].edges
-        inside = _between_bars(light, edges)
+        inside = _between_bars(thumbnails, edges)
         # The blank frame that a shot comes out of belongs to the one before.
-        lead = int(first > 0 and (inside[first - 1].std() < BLANK or overlays[first - 1].any()))
+        was_blank = inside[first - 1].std() < BLANK_DEVIATION or overlays[first - 1].any()
+        lead = int(first > 0 and was_blank)
         is_free = ~_between_bars(overlays[first - lead : stop], edges).any(0)
-        shown = fades(inside[first - lead : stop, is_free | ~is_free.any()])[lead:]
+        shown = measure_fades(inside[first - lead : stop, is_free | ~is_free.any()])[lead:]
         shown[dissolved[first:stop] > 0] = 1, 0  # into a dark shot, a dissolve looks like a fade
-        clear = CLEAR * shown[np.subtract(kept, first), 0].max()
-        pictures = [each[within(edges, each.shape)] for each in samples]
-        own = matches[first + 1 : stop]
-        if _scrolls(own) and all(map(is_page, pictures)):
-            own = [Match(Motion(), match.likeness) for match in own]
+        clear = CLEAR_OPACITY * shown[np.subtract(kept, first), 0].max()
+        images = [each[within(edges, each.shape)] for each in samples]
+        steps = matches[first + 1 : stop]
+        if _scrolls(steps) and all(map(is_page, images)):
+            steps = [Match(Motion(), match.likeness) for match in steps]
         shots.append(
             ShotFootage(
                 first,
                 frame_aspect,
                 edges,
-                monochrome_tones(pictures),
-                own,
+                monochrome_tones(images),
+                steps,
                 shown,
                 is_hidden[first:stop] | (dissolved[first:stop] > 0),
                 dissolved[first:stop],
@@ -283,13 +296,13 @@ def pack_shots(shots: Sequence[ShotFootage]) -> tuple[dict[str, np.ndarray], lis
     facts = []
     for shot in shots:
         motions = [(match.motion.shift, match.motion.twist) for match in shot.matches]
-        own = {
+        fields = {
             **{name: getattr(shot, name) for name in ("tones", *BY_FRAME)},
             **{f"copy {frame}": copy for frame, copy in shot.copies.items()},
             **{f"tracks {frame}": match.tracks for frame, match in enumerate(shot.matches)},
             "motions": np.array(motions, complex).view(float),
         }
-        arrays |= {f"{shot.first} {name}": each for name, each in own.items() if each is not None}
+        arrays |= {f"{shot.first} {name}": x for name, x in fields.items() if x is not None}
         likeness = [match.likeness for match in shot.matches]
         facts.append((shot.first, shot.frame_aspect, shot.edges, likeness, list(shot.copies)))
     return arrays, facts
@@ -318,9 +331,9 @@ def unpack_shots(arrays: Mapping[str, np.ndarray], facts: Sequence[Any]) -> list
 
 
 def _scrolls(matches: Sequence[Match]) -> bool:
-    """Return whether a picture moves, and in most such frames straight along its rows or its columns."""
+    """Return whether a shot moves, and mostly exactly horizontally or vertically."""
     shifts = [sorted((abs(m.motion.shift.real), abs(m.motion.shift.imag))) for m in matches]
-    straight = sum(along for across, along in shifts if across < STRAIGHT * along)
+    straight = sum(along for across, along in shifts if across < _MAX_SCROLL_SLANT * along)
     return straight > 0.5 * sum(along for _, along in shifts)
 
 
@@ -334,12 +347,10 @@ def _between_bars(light: np.ndarray, edges: Edges) -> np.ndarray:
 
 
 def _marks(light: np.ndarray) -> np.ndarray:
-    """Make a number of the rough brightness above and below in each thumbnail."""
-    above, below = (half.mean((1, 2)) // MARK_LEVELS for half in np.array_split(light, 2, 1))
-    return (above * (256 // MARK_LEVELS) + below).astype(int)
+    """Make a checksum of each thumbnail from the rough brightness of its upper and lower half."""
+    above, below = (half.mean((1, 2)) // _MARK_STEP_LEVELS for half in np.array_split(light, 2, 1))
+    return (above * (256 // _MARK_STEP_LEVELS) + below).astype(int)
 
 
-def _decoded(copy: np.ndarray) -> np.ndarray:
-    picture = cv2.imdecode(copy, cv2.IMREAD_COLOR)
-    assert picture is not None
-    return cv2.cvtColor(picture, cv2.COLOR_BGR2RGB)
+def _decode(jpeg: np.ndarray) -> np.ndarray:
+    return np.asarray(cv2.imdecode(jpeg, cv2.IMREAD_COLOR_RGB))

@@ -1,4 +1,7 @@
-"""The stage that effects are drawn on: the picture of a frame without bars, in square pixels, level, and not faded."""
+"""Convert between a frame and its *stage*, which is the image that effects draw on.
+
+The stage has no letterbox bars, has square pixels, is level, and is not faded. So no effect has to know about any of these.
+"""
 
 from dataclasses import dataclass
 
@@ -9,20 +12,20 @@ from soundini.base.resize import shrink
 from soundini.scene.picture import WHOLE, Edges, within
 
 FAINTEST = 0.02
-"""Fraction of the scene below which a faded frame shows nothing of it."""
+"""Opacity below which a faded frame shows nothing of the scene."""
 
 
 @dataclass(frozen=True)
 class Stage:
-    """How one frame is turned into the picture that effects see, and back.
+    """How one frame is turned into its stage, and back.
 
     Args:
-        edges: of the picture between its bars.
+        edges: of the image between the bars.
         pixel_aspect: width of a pixel divided by its height.
         roll: radians by which the scene is turned clockwise in the frame.
-        room: factor by which the picture is made smaller, so that all of it is on the stage when it is level.
-        shown: fraction of the scene that a fade leaves.
-        veil: grey level that it fades to.
+        room: factor by which the image is scaled down, so that all of it fits on the stage once it is level.
+        shown: opacity of the scene during a fade.
+        veil: grey level that the scene fades to.
     """
 
     edges: Edges = WHOLE
@@ -46,19 +49,19 @@ class Stage:
         """Return the view of a frame or a mask between the bars."""
         return frame[within(self.edges, frame.shape)]
 
-    def with_bars(self, picture: np.ndarray) -> np.ndarray:
-        """Return a frame that has a picture between its bars."""
+    def with_bars(self, image: np.ndarray) -> np.ndarray:
+        """Add black bars around an image."""
         if self.edges == WHOLE:
-            return picture
+            return image
         left, top, right, bottom = self.edges
-        size = round(len(picture) / (bottom - top)), round(picture.shape[1] / (right - left))
-        frame = np.zeros((*size, 3), picture.dtype)
+        size = round(len(image) / (bottom - top)), round(image.shape[1] / (right - left))
+        frame = np.zeros((*size, 3), image.dtype)
         inside = self.inside(frame)
-        inside[:] = shrink(picture, (inside.shape[1], len(inside)))
+        inside[:] = shrink(image, (inside.shape[1], len(inside)))
         return frame
 
     def size_of(self, frame_size: tuple[int, int]) -> tuple[float, float]:
-        """Return the height and width of the picture in square pixels. The finer direction keeps its pixels."""
+        """Return the height and width of the image in square pixels. The finer direction keeps its pixels."""
         rows, columns = within(self.edges, frame_size)
         return self.squared((rows.stop - rows.start, columns.stop - columns.start))
 
@@ -66,7 +69,7 @@ class Stage:
         return size[0] / min(1.0, self.pixel_aspect), size[1] * max(1.0, self.pixel_aspect)
 
     def fitted(self, frame: np.ndarray, size: tuple[int, int]) -> np.ndarray:
-        """Return what is between the bars at some height and width."""
+        """Return the image between the bars, resized to a height and width."""
         return shrink(self.inside(frame), (size[1], size[0]))
 
     def levelled(self, fitted: np.ndarray) -> np.ndarray:
@@ -77,14 +80,14 @@ class Stage:
     def unlevelled(self, field: np.ndarray) -> np.ndarray:
         return field if self.room == 1 else self._warped(field)
 
-    def unfaded(self, picture: np.ndarray) -> np.ndarray:
+    def unfaded(self, image: np.ndarray) -> np.ndarray:
         if not FAINTEST <= self.shown < 1:
-            return picture
+            return image
         lost = self.veil * (1 - self.shown)
-        return cv2.addWeighted(picture, 1 / self.shown, picture, 0, -lost / self.shown)
+        return cv2.addWeighted(image, 1 / self.shown, image, 0, -lost / self.shown)
 
     def put_back(self, drawn: np.ndarray, staged: np.ndarray, fitted: np.ndarray) -> np.ndarray:
-        """Bring the change from ``staged`` to ``drawn`` into the picture that was staged. All are ``uint8`` of one size."""
+        """Apply the change from ``staged`` to ``drawn`` to the image ``fitted``, with its roll and fade. All are ``uint8``."""
         if self.room == self.shown == 1:
             return drawn
         change = cv2.subtract(drawn, staged, dtype=cv2.CV_16S)
@@ -92,21 +95,21 @@ class Stage:
             change = self._warped(change)
         return cv2.addWeighted(fitted, 1, change, self.shown, 0, dtype=cv2.CV_8U)
 
-    def framed(self, picture: np.ndarray, frame: np.ndarray) -> np.ndarray:
-        """Put a picture between the bars of a frame."""
-        if picture.shape == frame.shape:
-            return picture
+    def framed(self, image: np.ndarray, frame: np.ndarray) -> np.ndarray:
+        """Put an image between the bars of a frame."""
+        if image.shape == frame.shape:
+            return image
         frame = frame.copy()
-        self.inside(frame)[:] = picture
+        self.inside(frame)[:] = image
         return frame
 
-    def _warped(self, picture: np.ndarray, flags: int = 0) -> np.ndarray:
-        """Turn a picture from the stage to the frame."""
-        height, width = picture.shape[:2]
+    def _warped(self, image: np.ndarray, flags: int = 0) -> np.ndarray:
+        """Rotate and scale an image from the stage to the frame."""
+        height, width = image.shape[:2]
         middle = (width - 1) / 2, (height - 1) / 2
-        way = cv2.getRotationMatrix2D(middle, -np.degrees(self.roll), self.room)
+        matrix = cv2.getRotationMatrix2D(middle, -np.degrees(self.roll), self.room)
         flags |= cv2.INTER_LINEAR
-        return cv2.warpAffine(picture, way, (width, height), None, flags, cv2.BORDER_REPLICATE)
+        return cv2.warpAffine(image, matrix, (width, height), None, flags, cv2.BORDER_REPLICATE)
 
 
 AS_FILMED = Stage()

@@ -1,8 +1,12 @@
-"""Make what is drawn look as if the same camera had filmed it: its black and white, sharpness, motion blur and grain."""
+"""Make what is drawn look as if the same camera had filmed it: match black and white, sharpness, motion blur and grain.
+
+The *stock*, as in film stock, holds these measurements of one frame. Levels run from 0 to 255. The *steepness* of edges is
+their contrast over a short gap of pixels, relative to that over a long gap.
+"""
 
 import math
 from dataclasses import dataclass
-from functools import cache
+from functools import cache, partial
 
 import cv2
 import numpy as np
@@ -11,39 +15,38 @@ from soundini.base.pixels import grey, smoothstep
 from soundini.base.resize import shrink
 from soundini.base.seeds import Draws
 
-ROW_STEP = 24  # between the rows that are measured
-EXTREME = 0.002  # fraction of the pixels that are darker than black, or brighter than white
-GREYEST_BLACK = 16  # a picture without darker pixels just shows nothing black
-DULLEST_WHITE = 240
-KNEE = 0.6  # contrast that is left close to black and white
-UNSEEN = 5  # grey levels by which they may be passed
-SHARP = (0.33, 0.27)  # steepness of edges between which footage counts as soft
-SOFTEST = 1.0  # pixels by which the softest footage widens a point
-FOCUSED = (0.36, 0.15)  # steepness over a longer gap between which a background goes out of focus
-WIDEST_DEFOCUS = 2.8  # pixels at 480p
-LONGEST_SHUTTER = 0.8  # fraction of the time from frame to frame
-SHORTEST_BLUR = 2.0  # pixels
-EDGE_TO_BLUR = 1.4  # the sharpest edges count most, and stand still or are highlights
-PATCH = 16  # pixels in which grain is measured
-FLATTEST = 0.01  # fraction of the patches that show nothing but grain
-GRAIN = (1.0, 6.0)  # deviation below which grain is not seen, and above which it is texture
-COVERED = 60  # change in grey levels from which the footage's own grain counts as hidden
-GRAIN_TILE = 256
-WELL_LIT = (
-    150  # grey level of the highlights from which a scene has all the light that a material needs
-)
-DIMMEST = 0.12  # exposure in the dark
+_MEASURED_ROW_STEP = 24
+_OUTLIER_SHARE = 0.002  # of the pixels are darker than black, and as many brighter than white
+_MAX_BLACK_LEVEL = 16  # a frame without darker pixels just shows nothing black
+_MIN_WHITE_LEVEL = 240
+_KNEE_SLOPE = 0.6  # contrast that is left close to black and white
+_UNSEEN_LEVELS = 5  # by which a drawing may pass black and white unnoticed
+_SOFTNESS_RAMP = (0.33, 0.27)  # steepness over which the softness rises from 0 to 1
+_MAX_SOFTENING_PIXELS = 1.0
+_DEFOCUS_RAMP = (0.36, 0.15)  # steepness over which a background goes out of focus
+_MAX_DEFOCUS_PIXELS = 2.8  # at 480p
+_MAX_SHUTTER = 0.8  # fraction of the time from frame to frame
+_MIN_BLUR_PIXELS = 2.0
+_BLUR_PER_EDGE_WIDTH = 1.4  # the sharpest edges count most, and stand still or are highlights
+_GRAIN_PATCH_PIXELS = 16
+_FLAT_PATCH_SHARE = 0.01  # of the patches show nothing but grain
+_MIN_GRAIN_LEVELS = 1.0  # less cannot be seen
+_MAX_GRAIN_LEVELS = 6.0  # more is texture
+_COVERING_LEVELS = 60  # a drawing that changes a pixel so much hides the footage's grain
+_TILE_SIDE = 256
+_WELL_LIT_LEVEL = 150  # of the highlights, from which a material gets its full light
+_MIN_EXPOSURE = 0.12
 
 
 @dataclass(frozen=True)
 class Stock:
-    """What a camera did to a picture.
+    """How a camera has rendered a frame.
 
     Args:
-        black: its darkest grey level.
-        white: its brightest.
+        black: the darkest grey level.
+        white: the brightest grey level.
         softness: from 0 for sharp edges to 1.
-        grain: deviation of its noise, grey levels.
+        grain: standard deviation of the noise, in grey levels.
     """
 
     black: int
@@ -52,83 +55,87 @@ class Stock:
     grain: float
 
     @classmethod
-    def of(cls, picture: np.ndarray) -> Stock:
-        """Measure a picture, ``uint8 [H, W, 3]``."""
-        rows = np.ascontiguousarray(picture[::ROW_STEP])
+    def of(cls, image: np.ndarray) -> Stock:
+        """Measure an image, ``uint8 [H, W, 3]``."""
+        rows = np.ascontiguousarray(image[::_MEASURED_ROW_STEP])
         share = cv2.calcHist([rows.reshape(len(rows), -1)], [0], None, [256], [0, 256]).cumsum()
-        black, white = np.searchsorted(share, share[-1] * np.array([EXTREME, 1 - EXTREME])).tolist()
+        ranks = share[-1] * np.array([_OUTLIER_SHARE, 1 - _OUTLIER_SHARE])
+        black, white = np.searchsorted(share, ranks).tolist()
         light = cv2.cvtColor(rows, cv2.COLOR_RGB2GRAY).astype(np.float32)
         return cls(
-            black=min(black, GREYEST_BLACK),
-            white=max(white, DULLEST_WHITE),
-            softness=float(smoothstep(_steepness(light, 1, 4), *SHARP)),
+            black=min(black, _MAX_BLACK_LEVEL),
+            white=max(white, _MIN_WHITE_LEVEL),
+            softness=float(smoothstep(_steepness(light, 1, 4), *_SOFTNESS_RAMP)),
             grain=_grain(light),
         )
 
     def filmed(
         self, source: np.ndarray, drawn: np.ndarray, time: float, pan: np.ndarray | None = None
     ) -> np.ndarray:
-        """Match what was drawn into a picture to the footage. Both are ``uint8 [H, W, 3]``, and what was not drawn stays.
+        """Match what was drawn into an image to the footage. Both are ``uint8 [H, W, 3]``, and what was not drawn stays.
 
         Args:
             pan: the kernel of :func:`motion_blur`, unless the drawing has that already.
         """
         smears = (0, 0) if pan is None else (1 / pan.sum(axis).max() - 1 for axis in (0, 1))
-        lengths = [1 + max(SOFTEST * self.softness, smear) for smear in smears]
+        lengths = [1 + max(_MAX_SOFTENING_PIXELS * self.softness, smear) for smear in smears]
         if max(lengths) > 1.1:
             drawn = _no_sharper(source, drawn, lengths)
         # Values near black and white go back towards the source's, but not beyond them.
-        if self.black > UNSEEN:
-            toe = cv2.convertScaleAbs(drawn, alpha=KNEE, beta=self.black)
+        if self.black > _UNSEEN_LEVELS:
+            toe = cv2.convertScaleAbs(drawn, alpha=_KNEE_SLOPE, beta=self.black)
             drawn = cv2.max(drawn, cv2.min(source, toe, toe), toe)
-        if self.white < 255 - UNSEEN:
-            shoulder = cv2.convertScaleAbs(drawn, alpha=KNEE, beta=self.white - 255 * KNEE)
+        if self.white < 255 - _UNSEEN_LEVELS:
+            offset = self.white - 255 * _KNEE_SLOPE
+            shoulder = cv2.convertScaleAbs(drawn, alpha=_KNEE_SLOPE, beta=offset)
             drawn = cv2.min(drawn, cv2.max(source, shoulder, shoulder), shoulder)
-        if self.grain > GRAIN[0]:
+        if self.grain > _MIN_GRAIN_LEVELS:
             change = cv2.cvtColor(cv2.absdiff(source, drawn), cv2.COLOR_RGB2GRAY)
-            deviation = np.sqrt(self.grain**2 - GRAIN[0] ** 2)
-            shift = Draws(0, "grain", round(1000 * time)).rng.integers(GRAIN_TILE, size=2)
+            deviation = np.sqrt(self.grain**2 - _MIN_GRAIN_LEVELS**2)
+            shift = Draws(0, "grain", round(1000 * time)).rng.integers(_TILE_SIDE, size=2)
             tile = np.roll(_grain_tile(), shift, (0, 1))
             height, width = change.shape
             noise = cv2.copyMakeBorder(tile, 0, height, 0, width, cv2.BORDER_WRAP)[:height, :width]
+            change = change.clip(0, _COVERING_LEVELS)
             noise = cv2.multiply(
-                noise, change.clip(0, COVERED), scale=deviation / COVERED, dtype=cv2.CV_16S
+                noise, change, scale=deviation / _COVERING_LEVELS, dtype=cv2.CV_16S
             )
             drawn = cv2.add(drawn, cv2.merge([noise] * 3), dtype=cv2.CV_8U)
         return drawn
 
 
-def exposure_of(picture: np.ndarray, mask: np.ndarray) -> float:
-    """Return how much light there is for something new in a mask, up to 1, by the highlights there or else in the picture."""
-    light = shrink(picture, (32, 32)).max(2)
+def exposure_of(image: np.ndarray, mask: np.ndarray) -> float:
+    """Return the exposure for something new inside a mask, up to 1, by the highlights there or in the whole image."""
+    light = shrink(image, (32, 32)).max(2)
     weights = shrink(mask, (32, 32))
     highlights = (np.quantile(each, 0.9) for each in (light, light[weights >= weights.max() / 2]))
-    return float(np.clip(max(highlights) / WELL_LIT, DIMMEST, 1))
+    return float(np.clip(max(highlights) / _WELL_LIT_LEVEL, _MIN_EXPOSURE, 1))
 
 
 def defocus_of(light: np.ndarray, background: np.ndarray) -> float:
-    """Return the deviation in pixels by which a picture in [0, 1] is out of focus behind its figures."""
+    """Return the deviation in pixels by which an image in [0, 1] is out of focus behind its figures."""
     unit = max(1.0, min(light.shape) / 480)
     size = round(light.shape[1] / unit), round(light.shape[0] / unit)
     light = 255 * shrink(light, size)
     light[cv2.erode(shrink(background, size), np.ones((15, 15))) < 0.9] = np.nan
-    return unit * WIDEST_DEFOCUS * float(smoothstep(_steepness(light[::4], 1, 8), *FOCUSED))
+    defocus = float(smoothstep(_steepness(light[::4], 1, 8), *_DEFOCUS_RAMP))
+    return unit * _MAX_DEFOCUS_PIXELS * defocus
 
 
 def motion_blur(
-    picture: np.ndarray, front: np.ndarray, motion: tuple[float, float]
+    image: np.ndarray, front: np.ndarray, motion: tuple[float, float]
 ) -> np.ndarray | None:
-    """Return the kernel of the blur that a ``uint8`` picture shows behind its figures, or None if it shows none.
+    """Return the kernel of the blur that a ``uint8`` image shows behind its figures, or None if it shows none.
 
     The shutter's time is unknown, so the length is read from how much wider edges are along the motion than across it.
 
     Args:
         front: the alpha of those figures, of any size.
-        motion: of the scene since the frame before (right, down), in picture heights.
+        motion: of the scene since the frame before (right, down), in image heights.
     """
-    if (longest := LONGEST_SHUTTER * len(picture) * math.hypot(*motion)) < SHORTEST_BLUR:
+    if (longest := _MAX_SHUTTER * len(image) * math.hypot(*motion)) < _MIN_BLUR_PIXELS:
         return None
-    light = grey(picture).astype(np.float32)
+    light = grey(image).astype(np.float32)
     light[cv2.dilate(cv2.resize(front, light.shape[::-1]), np.ones((9, 9))) > 0.1] = np.nan
     middle = light.shape[1] / 2, len(light) / 2
     turn = cv2.getRotationMatrix2D(middle, math.degrees(math.atan2(motion[1], motion[0])), 1)
@@ -136,9 +143,8 @@ def motion_blur(
     gap = max(2, min(len(light), light.shape[1]) // 16)
     # The fourth power of the steepness of an edge falls with the cube of its width.
     along, across = ((gap * _steepness(x[::3], 1, gap) ** 4) ** (-1 / 3) for x in (light, light.T))
-    if (
-        length := min(EDGE_TO_BLUR * math.sqrt(max(along**2 - across**2, 0)), longest)
-    ) < SHORTEST_BLUR:
+    length = min(_BLUR_PER_EDGE_WIDTH * math.sqrt(max(along**2 - across**2, 0)), longest)
+    if length < _MIN_BLUR_PIXELS:
         return None
     reach = math.ceil(length / 2)
     y, x = np.mgrid[-reach : reach + 1, -reach : reach + 1]
@@ -149,7 +155,7 @@ def motion_blur(
 
 
 def _steepness(light: np.ndarray, short: int, long: int) -> float:
-    """Return how much of the strongest edges in some rows lies within a short gap of pixels, relative to a long one."""
+    """Return the steepness of the strongest edges along some rows, given the two gaps in pixels."""
     near, far = (
         np.nansum(np.square(np.square(light[:, gap:] - light[:, :-gap]))) + 1
         for gap in (short, long)
@@ -169,27 +175,23 @@ def _gaussian_like(length: float) -> tuple[int, float]:
 
 
 def _grain(light: np.ndarray) -> float:
-    """Return the deviation of the noise in the flattest patches of some rows."""
+    """Return the standard deviation of the noise in the flattest patches of some rows."""
     bends = np.abs(np.diff(light, 2)).ravel()
-    patches = bends[: len(bends) // PATCH * PATCH].reshape(-1, PATCH).mean(1)
-    # The flattest patches of white noise bend by about its deviation.
-    return (
-        min(float(np.sort(patches)[int(FLATTEST * len(patches))]), GRAIN[1])
-        if len(patches)
-        else 0.0
-    )
+    if not (count := len(bends) // _GRAIN_PATCH_PIXELS):
+        return 0.0
+    patches = bends[: count * _GRAIN_PATCH_PIXELS].reshape(count, -1).mean(1)
+    # In the flattest patches of white noise, the second difference is about its standard deviation.
+    return min(float(np.sort(patches)[int(_FLAT_PATCH_SHARE * count)]), _MAX_GRAIN_LEVELS)
 
 
 def _no_sharper(source: np.ndarray, drawn: np.ndarray, lengths: list[float]) -> np.ndarray:
     """Blur what is drawn over a length along both axes, but keep as much fine structure as the source has at each pixel."""
     (wide, across), (high, down) = map(_gaussian_like, lengths)
-    own, soft = (
-        cv2.GaussianBlur(each, (wide, high), across, sigmaY=down) for each in (source, drawn)
-    )
-    own = cv2.absdiff(source, own)
-    return cv2.min(cv2.max(drawn, cv2.subtract(soft, own)), cv2.add(soft, own))
+    blur = partial(cv2.GaussianBlur, ksize=(wide, high), sigmaX=across, sigmaY=down)
+    soft, detail = blur(drawn), cv2.absdiff(source, blur(source))
+    return cv2.min(cv2.max(drawn, cv2.subtract(soft, detail)), cv2.add(soft, detail))
 
 
 @cache
 def _grain_tile() -> np.ndarray:
-    return np.random.default_rng(0).standard_normal((GRAIN_TILE, GRAIN_TILE), np.float32)
+    return np.random.default_rng(0).standard_normal((_TILE_SIDE, _TILE_SIDE), np.float32)

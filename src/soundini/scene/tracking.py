@@ -1,9 +1,8 @@
-"""Moves a mask through a video along the optical flow."""
+"""Carry a user's masks from a few keyframes through a video along the optical flow, for ``--track``."""
 
 import tempfile
 from collections.abc import Callable, Collection, Iterable, Iterator
 from pathlib import Path
-from typing import IO
 
 import cv2
 import numpy as np
@@ -16,16 +15,13 @@ from soundini.base.resize import size_within
 from soundini.scene.propagation import Carried, carry, propagate
 
 FLOW_SIDE = 640
-"""Pixels of the longer side of the frames on which flow is measured. Masks do not need more."""
+"""Longer side in pixels of the frames on which flow is measured. Masks do not need more."""
 
-_EDGE = 4
-"""Pixels from an edge within which the flow is not used: half the size of the patches that DIS matches."""
-
-_REACH = 0.25
-"""Width of the surroundings of a mask in which flow is computed, as a share of the mask's longer side."""
-
-_MIN_REACH = 32
-"""Its least width, in pixels."""
+_EDGE_PIXELS = 4
+"""Distance from a mask's edge within which the flow is not used: half the size of the patches that DIS matches."""
+_MARGIN = 0.25
+"""Width of the surroundings of a mask in which flow is computed, as a fraction of the mask's longer side."""
+_MIN_MARGIN_PIXELS = 32
 
 
 def move_mask(mask: np.ndarray, here: np.ndarray, there: np.ndarray) -> np.ndarray:
@@ -52,11 +48,11 @@ def _motion_of(mask: np.ndarray, here: np.ndarray, there: np.ndarray) -> np.ndar
     box = bounds(solid)
     if box is None:
         return motion
-    reach = max(_MIN_REACH, round(_REACH * max(box.width, box.height)))
+    reach = max(_MIN_MARGIN_PIXELS, round(_MARGIN * max(box.width, box.height)))
     near = box_above(solid, 0, reach)
     solid = (solid[near] >= 0.5).astype(np.float32)
     area = float(solid.sum())
-    core = cv2.erode(solid, np.ones((2 * _EDGE + 1, 2 * _EDGE + 1), np.uint8))
+    core = cv2.erode(solid, np.ones((2 * _EDGE_PIXELS + 1, 2 * _EDGE_PIXELS + 1), np.uint8))
     if core.sum() < 0.1 * area:
         core = solid
     spread = max(3.0, 0.08 * area**0.5)
@@ -86,15 +82,14 @@ def track_masks(
     last = max(keyframes)
     mask: np.ndarray | None = None
     previous: np.ndarray | None = None
-    with tempfile.TemporaryFile() as file:
-        stretch = Reel(file)
-        for number, frame in enumerate(map(_shrunk, frames), first):
+    with Reel() as stretch:
+        for number, frame in enumerate(map(_shrink_for_flow, frames), first):
             if number <= last:
                 stretch.append(frame)
             if number in keyframes:
                 after = mask_at(number)
                 yield from _between(stretch, mask, after)
-                stretch = Reel(file)
+                stretch.clear()
                 stretch.append(frame)
                 mask = after
                 yield mask
@@ -104,8 +99,7 @@ def track_masks(
             previous = frame
 
 
-def _shrunk(frame: np.ndarray) -> np.ndarray:
-    """Shrink a frame to the size at which flow is computed."""
+def _shrink_for_flow(frame: np.ndarray) -> np.ndarray:
     size = [max(16, side) for side in size_within(frame.shape, FLOW_SIDE)[::-1]]
     return cv2.resize(frame, size, interpolation=cv2.INTER_AREA)
 
@@ -118,38 +112,50 @@ def _between(reel: Reel, before: np.ndarray | None, after: np.ndarray) -> Iterat
 
     frames = range(len(reel))
     if before is not None:
-        return propagate(
-            carry(before, frames, move), after, frames, move, reverse=_reversed_on_disk
-        )
+        forwards = carry(before, frames, move)
+        return propagate(forwards, after, frames, move, reverse=_reversed_on_disk)
     return (each.matte for each in _reversed_on_disk(carry(after, frames[::-1], move)))
 
 
 def _reversed_on_disk(masks: Iterable[Carried]) -> Iterator[Carried]:
-    with tempfile.TemporaryFile() as file:
-        reel = Reel(file)
+    with Reel() as reel:
         for mask, _ in masks:
             reel.append(np.rint(mask * 255).astype(np.uint8))
         yield from (Carried(reel[n] / np.float32(255)) for n in reversed(range(len(reel))))
 
 
 class Reel:
-    """Pictures in a temporary file, so that they can be read backwards and memory does not grow. It overwrites the file."""
+    """A list of images in a temporary file, so that they can be read backwards and memory does not grow.
 
-    def __init__(self, file: IO[bytes], suffix: str = ".bmp") -> None:
-        self._file = file
+    Args:
+        suffix: of the format in which they are stored.
+    """
+
+    def __init__(self, suffix: str = ".bmp") -> None:
+        self._file = tempfile.TemporaryFile()  # noqa: SIM115 -- closed with the reel
         self._suffix = suffix
         self._ends = [0]
+
+    def __enter__(self) -> Reel:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._file.close()
 
     def __len__(self) -> int:
         return len(self._ends) - 1
 
-    def append(self, picture: np.ndarray) -> None:
-        _, data = cv2.imencode(self._suffix, picture[..., ::-1])
+    def clear(self) -> None:
+        self._ends = [0]
+
+    def append(self, image: np.ndarray) -> None:
+        bgr = cv2.cvtColor(image, cv2.COLOR_RGB2BGR) if image.ndim == 3 else image
+        _, data = cv2.imencode(self._suffix, bgr)
         with writing(Path(tempfile.gettempdir())):
             self._ends.append(self._file.seek(self._ends[-1]) + self._file.write(data.tobytes()))
 
-    def __getitem__(self, frame: int) -> np.ndarray:
-        self._file.seek(self._ends[frame])
-        data = np.frombuffer(self._file.read(self._ends[frame + 1] - self._ends[frame]), np.uint8)
-        picture = np.asarray(cv2.imdecode(data, cv2.IMREAD_UNCHANGED))
-        return cv2.cvtColor(picture, cv2.COLOR_BGR2RGB) if picture.ndim == 3 else picture[..., ::-1]
+    def __getitem__(self, index: int) -> np.ndarray:
+        self._file.seek(self._ends[index])
+        data = np.frombuffer(self._file.read(self._ends[index + 1] - self._ends[index]), np.uint8)
+        image = np.asarray(cv2.imdecode(data, cv2.IMREAD_UNCHANGED))
+        return cv2.cvtColor(image, cv2.COLOR_BGR2RGB) if image.ndim == 3 else image

@@ -8,7 +8,7 @@ import pytest
 
 from soundini.scene.objects.boards import find_board
 from soundini.scene.objects.followed import _on_board, _rider_of, _with_exact
-from soundini.scene.objects.logits import SURE
+from soundini.scene.objects.logits import MAX_LOGIT
 from soundini.scene.parts import PARTS
 
 PERSON, DECK, WHEEL = (200, 0, 0), (0, 200, 0), (0, 0, 200)
@@ -28,7 +28,7 @@ def parse(frame):
 
 
 def propose(frame, _):
-    logits = np.where(frame[..., 1:].max(2) > 100, SURE, -SURE).astype(np.float32)
+    logits = np.where(frame[..., 1:].max(2) > 100, MAX_LOGIT, -MAX_LOGIT).astype(np.float32)
     return [SimpleNamespace(logits=logits, quality=0.9)]
 
 

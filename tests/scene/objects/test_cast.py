@@ -11,7 +11,7 @@ import media_factory as make
 from soundini.base.boxes import Box
 from soundini.scene.objects.cast import View, choose_cast
 from soundini.scene.objects.followed_cast import _Member
-from soundini.scene.objects.logits import SURE
+from soundini.scene.objects.logits import MAX_LOGIT
 from soundini.scene.objects.prompts import Prompt
 from soundini.scene.parts import PARTS
 
@@ -34,7 +34,9 @@ class ByLabels:
         box = np.zeros(SIZE, bool)
         box[int(top * 180) : int(bottom * 180) + 1, int(left * 320) : int(right * 320) + 1] = True
         best = max(self.masks, key=lambda x: (x & box).sum() / (x | box).sum(), default=box & False)
-        return [SimpleNamespace(logits=np.float32(np.where(best, SURE, -SURE)), quality=0.9)]
+        return [
+            SimpleNamespace(logits=np.float32(np.where(best, MAX_LOGIT, -MAX_LOGIT)), quality=0.9)
+        ]
 
 
 def view_of(*things, moving=(0,), frame=0):
@@ -112,7 +114,7 @@ def dropped_with(*others):
     """Return the boxes of what is sought again, when the dancer is followed without a toy."""
     view, _ = view_of(("person", TOY), DANCER, *others)
     lead = followed(DANCER[1]).logits(0)
-    lead[TOY] = -SURE
+    lead[TOY] = -MAX_LOGIT
     return [around.box(SIZE) for around, _ in view.dropped_from(lead, lead)]
 
 
@@ -135,8 +137,8 @@ def test_nobody_is_sought_between_the_limbs_of_a_figure_in_a_crowd():
 
 def followed(*boxes):
     def logits(frame):
-        field = np.full(SIZE, -SURE, np.float32)
-        field[boxes[frame]] = SURE
+        field = np.full(SIZE, -MAX_LOGIT, np.float32)
+        field[boxes[frame]] = MAX_LOGIT
         return field
 
     return SimpleNamespace(logits=logits)
@@ -152,10 +154,10 @@ def test_a_held_thing_that_swells_or_is_left_behind_is_given_up():
     assert member.objects == [figure, ball]
 
 
-@pytest.mark.parametrize(("logit", "is_closed"), [(-1, True), (-SURE, False)])
+@pytest.mark.parametrize(("logit", "is_closed"), [(-1, True), (-MAX_LOGIT, False)])
 def test_a_doubtful_hole_closes_and_a_speck_goes(logit, is_closed):
     field = followed(DANCER[1]).logits(0)
-    field[80:100, 150:170], field[10:14, 10:14] = logit, SURE
+    field[80:100, 150:170], field[10:14, 10:14] = logit, MAX_LOGIT
     logits = _Member(None, None, [SimpleNamespace(logits=lambda _: field)], 0).logits(0)
     assert (logits[90, 160] > 0) == is_closed
     assert logits[:40].max() < 0
@@ -196,8 +198,8 @@ def test_a_prompt_comes_back_out_of_a_window():
 
 def test_a_collar_does_not_cut_off_the_head_and_legs_stay_apart():
     field = followed(np.s_[40:110, 60:260]).logits(0)
-    field[110:170, 70:82] = field[110:170, 90:102] = SURE
-    field[44:110, 215:223] = -SURE
+    field[110:170, 70:82] = field[110:170, 90:102] = MAX_LOGIT
+    field[44:110, 215:223] = -MAX_LOGIT
     logits = _Member(None, None, [SimpleNamespace(logits=lambda _: field)], 0).logits(0)
     assert logits[50:100, 219].min() > 0
     assert logits[125:170, 86].max() < 0

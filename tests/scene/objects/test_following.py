@@ -20,7 +20,7 @@ from soundini.scene.objects.colours import ColourSeeker
 from soundini.scene.objects.edges import fitted_matte
 from soundini.scene.objects.following import follow, load_network
 from soundini.scene.objects.logits import overlap
-from soundini.scene.objects.prompts import Prompt, subjects
+from soundini.scene.objects.prompts import Prompt, find_subjects
 from soundini.scene.parts import PARTS
 
 
@@ -248,16 +248,16 @@ def test_a_blurred_edge_stays_soft(make_film):
 
 def test_subjects_are_figures_and_things_that_stand_out(make_film, parse):
     film = make_film()
-    found = subjects({10: film.picture(10)}, parse, most=3)
+    found = find_subjects({10: film.picture(10)}, parse, most=3)
     centres = sorted((p.x + p.width / 2, p.y + p.height / 2) for p in found)
     assert np.allclose(centres, [film.centre(10), film.centre(10, lower=True)], atol=0.02)
     assert {prompt.frame for prompt in found} == {10}
     plain = np.full((96, 160, 3), 99, np.uint8)
-    assert subjects({0: plain}, parse) == []
+    assert find_subjects({0: plain}, parse) == []
 
     shares = np.zeros((len(PARTS), 20, 20), np.float32)
     shares[PARTS.index("person"), 6:16, 8:12] = shares[PARTS.index("person"), :3, :2] = 1
-    (main,) = subjects({0: plain}, lambda _: shares, most=2)
+    (main,) = find_subjects({0: plain}, lambda _: shares, most=2)
     assert np.allclose((main.x, main.y), (0.5, 0.5), atol=0.02)
 
 
@@ -270,7 +270,7 @@ def test_a_subject_is_marked_where_it_is_seen_whole():
         return shares
 
     pictures = {frame: np.full((96, 160, 3), frame, np.uint8) for frame in range(5)}
-    assert [prompt.frame for prompt in subjects(pictures, parse)] == [1]
+    assert [prompt.frame for prompt in find_subjects(pictures, parse)] == [1]
 
 
 def test_there_is_no_network_without_its_weights():

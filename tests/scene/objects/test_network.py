@@ -15,9 +15,9 @@ from soundini.base.resize import shrink
 from soundini.errors import MaskError, ModelError
 from soundini.models.store import OBJECTS, converted_file
 from soundini.scene.objects.following import follow, load_network
-from soundini.scene.objects.logits import overlap, pasted
+from soundini.scene.objects.logits import overlap, paste_window
 from soundini.scene.objects.prompts import Prompt
-from soundini.scene.objects.seeking import NetworkSeeker, surest_of
+from soundini.scene.objects.seeking import NetworkSeeker, best_proposal
 from soundini.scene.parts import PARTS, total_share
 
 FETCHED = load_network("cpu")
@@ -178,7 +178,7 @@ def test_a_distinct_thing_in_a_corner_of_the_ground_is_an_object(network, box, q
     shape = 100, 100
     shares = np.zeros((len(PARTS), *shape), np.float32)
     shares[PARTS.index("ground")] = 1
-    found = [network.Proposal(pasted(np.float32([[8]]), box, shape), quality, None)]
+    found = [network.Proposal(paste_window(np.float32([[8]]), box, shape), quality, None)]
     sam = SimpleNamespace(
         encode=lambda _: None, propose=lambda *_, **__: found, remember=lambda *_: np.zeros(1)
     )
@@ -214,7 +214,7 @@ def test_a_point_takes_what_is_held_alone_and_what_is_worn_with_its_figure(
 ):
     """The parser counts both to the person, as does the network once they are clicked."""
     boxes = {"person": Box(20, 5, 60, 90), "shirt": Box(30, 20, 40, 30), "cup": Box(60, 60, 15, 20)}
-    logits = {name: pasted(np.float32([[8]]), box, (100, 100)) for name, box in boxes.items()}
+    logits = {name: paste_window(np.float32([[8]]), box, (100, 100)) for name, box in boxes.items()}
     shares = np.zeros((len(PARTS), 100, 100), np.float32)
     shares[PARTS.index("person")] = logits["person"] > 0
     by_points = {
@@ -230,7 +230,8 @@ def test_a_point_before_a_crowd_takes_its_figure_and_never_the_floor(network):
     """In the box of the crowd the network is sure of the floor, and so it is when it looks again by its memory."""
     shape = 100, 100
     dancer, floor = (
-        pasted(np.float32([[8]]), box, shape) for box in (Box(30, 20, 30, 60), Box(0, 60, 100, 40))
+        paste_window(np.float32([[8]]), box, shape)
+        for box in (Box(30, 20, 30, 60), Box(0, 60, 100, 40))
     )
     shares = np.zeros((len(PARTS), *shape), np.float32)
     shares[PARTS.index("person")] = dancer > 0
@@ -240,7 +241,7 @@ def test_a_point_before_a_crowd_takes_its_figure_and_never_the_floor(network):
     def propose(_, points=(), memories=()):
         corners = [x for x, _, label in points if label > 1]
         if corners and corners[1] - corners[0] > 0.9:
-            with_point = np.maximum(floor, pasted(np.float32([[8]]), point.box(shape), shape))
+            with_point = np.maximum(floor, paste_window(np.float32([[8]]), point.box(shape), shape))
             return [network.Proposal(with_point, 0.9, None)]
         return [network.Proposal(floor if memories else dancer, 0.7, None)]
 
@@ -297,8 +298,8 @@ def test_the_published_network_finds_the_same_with_rounded_weights(network, make
         monkeypatch.setattr(network, "multiplies_bfloat16", lambda _, so=is_rounded: so)
         sam = network.Sam.load(FETCHED.weights, "cpu")
         first, second = (sam.encode(film.picture(n), 128) for n in range(2))
-        memory = sam.remember(first, surest_of(sam.propose(first, [(*film.centre(0), 1)])))
-        masks.append(surest_of(sam.propose(second, [], [memory])).logits)
+        memory = sam.remember(first, best_proposal(sam.propose(first, [(*film.centre(0), 1)])))
+        masks.append(best_proposal(sam.propose(second, [], [memory])).logits)
     assert 0.005 < (masks[0] > 0).mean() < 0.5
     assert overlap(*masks) > 0.9
     assert not np.array_equal(*masks)

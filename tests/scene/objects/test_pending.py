@@ -12,7 +12,7 @@ from soundini.base.generators import finish
 from soundini.errors import ModelError
 from soundini.scene.objects.colours import ColourSeeker
 from soundini.scene.objects.following import follow
-from soundini.scene.objects.ground_carrying import LEAPS, Leap
+from soundini.scene.objects.ground_carrying import MAX_LEAP_FRAMES, MIN_LEAP_FRAMES, Leap
 from soundini.scene.objects.logits import Sighting, nowhere, overlap
 from soundini.scene.objects.pending import PendingObject, following_ahead
 from soundini.scene.objects.prompts import Prompt
@@ -102,5 +102,5 @@ def test_a_thing_that_leaves_needs_a_keyframe_and_a_figure_does_not(is_figure):
     first, figures = truth[0], NOBODY.copy()
     pictures[0][place], first[place], figures[place] = (255, 0, 255), -8, is_figure
     leap = Leap(pictures, first, figures)
-    assert leap.length == LEAPS[is_figure]
+    assert leap.length == (MAX_LEAP_FRAMES if is_figure else MIN_LEAP_FRAMES)
     assert (leap.between(truth[-1])[leap.length // 2][place] > 0).mean() > 0.9

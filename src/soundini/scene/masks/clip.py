@@ -1,4 +1,4 @@
-"""The frames that masks are made for."""
+"""Describe the frames that masks are made for, and read them on demand. ``editing/masks`` makes an edit's masks from this."""
 
 from collections.abc import Generator, Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -54,7 +54,7 @@ class ClipToMask:
     is_rough: bool = False
 
     def each_frame(self) -> Iterator[object]:
-        """Yield once for each frame. Unless the footage is known, it is read meanwhile."""
+        """Yield once for each frame. If the footage has not been analysed yet, that happens meanwhile."""
         footage = self.reader.recall(FLOW_SIDE)
         return repeat(None, len(footage.frames)) if footage else self.reader.frames(FLOW_SIDE)
 
@@ -74,7 +74,7 @@ class ClipToMask:
         return self.reader.read(FLOW_SIDE)
 
     def extend_to_marks(self, marks: Sequence[Point]) -> Generator[MaskMade, None, ClipToMask]:
-        """Extend the frames to those of the video in which something was marked, and read them."""
+        """Return a longer clip that includes every frame in which the user has marked an object, and read it."""
         footage, video = (yield from self.reading()), self.video
         timed = [mark for mark in marks if mark.moment is not None]
         rows = (mark.frame_in(footage.frames, footage.times) for mark in timed)
@@ -92,9 +92,8 @@ class ClipToMask:
     def pictures(self) -> Iterator[np.ndarray]:
         """Decode the frames as they are edited. A photograph has one."""
         footage = self.reader.read(FLOW_SIDE)
-        return self.reader.pictures(
-            self.side, range(1 if footage.is_still else len(footage.frames))
-        )
+        count = 1 if footage.is_still else len(footage.frames)
+        return self.reader.pictures(self.side, range(count))
 
     def fit(self, mask: np.ndarray) -> np.ndarray:
         return shrink(mask, (self.frame_size[1], self.frame_size[0]))

@@ -1,4 +1,4 @@
-"""What the user keeps in front of an edit."""
+"""Hold the matte of something that the user keeps in front of an edit, with ``--keep``."""
 
 from dataclasses import dataclass
 from typing import Literal
@@ -8,10 +8,10 @@ from soundini.scene.masks.spool import MaskSpool
 
 @dataclass(frozen=True, eq=False)
 class KeptMatte:
-    """The alpha of one thing that is kept, and the way in which it was named.
+    """The alpha of one kept thing in each frame, and the way in which the user named it.
 
     Args:
-        is_whole: whether it was pointed at, or painted in one frame. Water then covers none of it, not even its feet.
+        is_whole: whether the user pointed at it, or painted it in one frame. Water then covers none of it, not even its feet.
     """
 
     alpha: MaskSpool

@@ -1,4 +1,7 @@
-"""Reads the masks of a video's frames from an image, an animation, a video or a folder of images. White is edited."""
+"""Read a user's masks from an image, an animation, a video or a folder of images, and match them to the video's frames.
+
+White is edited. :mod:`soundini.scene.masks.pictures` decodes the images, and :mod:`soundini.scene.masks.values` interprets them.
+"""
 
 import itertools
 import math
@@ -19,26 +22,26 @@ from soundini.media.video import Video
 from soundini.scene.masks.pictures import (
     ARRAY,
     check_size,
-    count_pictures,
+    count_images,
+    is_image,
     is_json,
-    is_picture,
     of_rgb,
     picture_size,
-    read_picture,
-    read_pictures,
+    read_image,
+    read_images,
 )
 from soundini.scene.masks.values import Meaning, Picture
 
-_IMAGES = {
+_IMAGE_SUFFIXES = {
     *(".png", ".jpg", ".jpeg", ".jfif", ".bmp", ".tif", ".tiff", ".webp", ".gif"),
     *(".tga", ".pgm", ".ppm", ".pbm", ".pnm", ".jp2", ".j2k", ".avif", ".heic", ".npy"),
 }
 """Suffixes of files that must be images. Other files in a folder are examined, and ignored if they are not images."""
-_PHOTOGRAPHS = {".jpg", ".jpeg"}
+_PHOTO_SUFFIXES = {".jpg", ".jpeg"}
 _MAX_DIGITS = 9
 """Digits of a frame number at most."""
-_SAME_TIME = 0.002
-"""Seconds by which a container may round the time of a frame."""
+_TIME_ROUNDING_SECONDS = 0.002
+
 _MAX_RUNS = 8
 """Runs of frames that a message names at most."""
 
@@ -78,73 +81,69 @@ class Masks:
         *,
         is_correction: bool = False,
     ) -> None:
-        self.path = path
+        self.path, self._size, self._video = path, size, video
         self.still: np.ndarray | None = None
         self.files: dict[int, Path] = {}
         self.notes: list[Message] = []
         self.is_exported = False
-        self._size = size
-        self._first = 0
-        self._video = video
-        self._film: Video | None = None
+        self._first, self._by_time = 0, False
+        self._single: Picture | None = None
+        self._movie: Video | None = None
         self._meaning = Meaning(path, label, is_correction=is_correction)
-        count = 1
-        timed = False
-        is_photograph = video is not None and video.info.is_photograph
+        count, is_timed = self._open(slice(first, stop))
+        # Compression has changed the levels of an exported video.
+        self._meaning.is_exact = self.is_exported and self._movie is None
+        for _, image in self._images():
+            if self._meaning.see(image) and self._movie is not None:
+                break  # the first frames of a mask video show what its values mean
+        if self._single or (count == 1 and video is not None and video.info.is_photograph):
+            self.still, self._single = self._meaning.mask(next(self._images())[1]), None
+        if not is_correction:
+            self._check_levels(inverted)
+        self.notes += self._meaning.notes()
+        if self.still is None and not self.files and video is not None and count != len(video):
+            self._align(video, range(len(video))[first:stop], count, is_timed=is_timed)
+
+    def _open(self, part: slice) -> tuple[int, bool]:
+        """Find out what kind of mask the path is. Return the number of its images, and whether they have times."""
+        path, size, video = self.path, self._size, self._video
         if path.is_dir():
-            self.files = _images_in(path, video, slice(first, stop))
+            self.files = _images_in(path, video, part)
             self.is_exported = any(map(is_own_mask, self.files.values()))
             self._size = _fitting_size(min(self.files.values()), size, video)
-            count = len(self.files)
-        elif not path.exists() and any(map(_begins_with_time, path.parts)):
+            return len(self.files), False
+        if not path.exists() and any(map(_begins_with_time, path.parts)):
             raise MaskError(
                 "{file}: a mask begins at a frame, not at a time; write it as 48=mask.png",
                 file=path,
             )
-        elif not path.exists():
+        if not path.exists():
             raise MaskError(
                 "the mask {file} does not exist; name an image, a video or a folder of images",
                 file=path,
             )
-        elif is_picture(path) or _must_be_picture(path):
-            count, form = count_pictures(path)
-            timed = form not in (ARRAY, "TIFF")
-            if count == 1 or (form == "TIFF" and self._are_layers(count, stop)):
-                picture = read_picture(path, _fitting_size(path, size, video))
-                self._meaning.is_exact = self.is_exported = is_own_mask(path)
-                self._meaning.see(picture)
-                self.still = self._meaning.mask(picture)
-        else:
-            self._film = film = Video(path, alpha=True)
-            check_size(path, (film.info.height, film.info.width), _fitting_size(film, size, video))
-            self.is_exported = exported_from(film.info) is not None
-            count = len(film)
-            timed = True
-        if self.still is None:
-            self._meaning.is_exact = self.is_exported and self._film is None
-            for _, picture in self._pictures():
-                if self._meaning.see(picture) and self._film is not None:
-                    break  # the first frames of a mask video show what its values mean
-            if count == 1 and is_photograph:
-                self.still = self._meaning.mask(next(self._pictures())[1])
-        if not is_correction:
-            self._check_levels(inverted)
-        self.notes += self._meaning.notes()
-        self._by_time = False
-        if self.still is None and not self.files and video is not None and count != len(video):
-            self._place(video, range(len(video))[first:stop], count, is_timed=timed)
+        if is_image(path) or _must_be_image(path):
+            count, form = count_images(path)
+            if count == 1 or (form == "TIFF" and self._are_layers(count, part.stop)):
+                self._single = read_image(path, _fitting_size(path, size, video))
+                self.is_exported = is_own_mask(path)
+            return count, form not in (ARRAY, "TIFF")
+        self._movie = movie = Video(path, alpha=True)
+        check_size(path, (movie.info.height, movie.info.width), _fitting_size(movie, size, video))
+        self.is_exported = exported_from(movie.info) is not None
+        return len(movie), True
 
-    def _place(self, video: Video, part: range, count: int, *, is_timed: bool) -> None:
-        """Decide at which frame pictures begin that are not as many as the frames, and whether their times count."""
-        film, path = self._film, self.path
+    def _align(self, video: Video, part: range, count: int, *, is_timed: bool) -> None:
+        """Match masks that are not as many as the frames: find their first frame, and whether to match them by time."""
+        movie, path = self._movie, self.path
         edges = np.array([*video.times(), video.end], float)
-        own = np.zeros(0)
-        if film is not None:
-            own = np.array([*film.times(), film.end], float)
+        mask_times = np.zeros(0)
+        if movie is not None:
+            mask_times = np.array([*movie.times(), movie.end], float)
         elif is_timed:
-            own = np.array([time for time, _ in self._pictures()], float)
-            own = np.append(own, 2 * own[-1] - own[-2])
-        exported = None if film is None else exported_from(film.info)
+            mask_times = np.array([time for time, _ in self._images()], float)
+            mask_times = np.append(mask_times, 2 * mask_times[-1] - mask_times[-2])
+        exported = None if movie is None else exported_from(movie.info)
         if exported is not None and exported > part.start:
             raise MaskError(
                 "the mask {file} was exported from frame {frame} on; export all that is edited, or use {option}",
@@ -155,7 +154,7 @@ class Masks:
         is_counted = not is_timed
         if exported is not None:
             self._first = exported
-        elif part and part.start and _is_of_part(count, own, edges, part):
+        elif part and part.start and _is_of_part(count, mask_times, edges, part):
             self._first = part.start
             is_counted |= count == len(part)
             self.notes.append(
@@ -165,7 +164,7 @@ class Masks:
                 )
             )
         if exported is not None and len(times := edges[exported:][:count]) == count:
-            is_counted = np.allclose(times - times[0], own[:-1], 0, _SAME_TIME)
+            is_counted = np.allclose(times - times[0], mask_times[:-1], 0, _TIME_ROUNDING_SECONDS)
         self._by_time = not is_counted
         if self._by_time:
             self.notes.append(
@@ -182,8 +181,8 @@ class Masks:
         if self.files:
             yield from map(self.at, itertools.count(start))
         number = start
-        for picture in self._timed(start) if self._by_time else self._counted(start):
-            yield self._meaning.mask(picture)
+        for image in self._match_by_time(start) if self._by_time else self._match_by_count(start):
+            yield self._meaning.mask(image)
             number += 1
         raise MaskError(
             "the mask video {file} ends before frame {frame}, which the video has; make it as long, "
@@ -197,7 +196,7 @@ class Masks:
         """Read the mask of one frame from a folder."""
         if frame not in self.files:
             raise self.lacking([frame])
-        return self._meaning.mask(read_picture(self.files[frame], self._size))
+        return self._meaning.mask(read_image(self.files[frame], self._size))
 
     def lacking(self, missing: list[int], lacks_all: bool = False) -> MaskError:
         """Return the error for a folder without images of some frames, or of all edited ones."""
@@ -219,7 +218,7 @@ class Masks:
         )
 
     def _are_layers(self, count: int, stop: int | None) -> bool:
-        """Return whether the pictures of a file are layers, of which the first one counts: there are too few for frames."""
+        """Return whether a file has too few images for frames. They are then layers, of which the first counts."""
         if self._video is None or 2 * count > min(stop or len(self._video), len(self._video)):
             return False
         self.notes.append(
@@ -230,37 +229,39 @@ class Masks:
         )
         return True
 
-    def _pictures(self) -> Iterator[tuple[Fraction, Picture]]:
-        """Yield all pictures with their times in seconds, or with 0 if they have none."""
-        if self._film is not None:
-            for frame in self._film.frames():
+    def _images(self) -> Iterator[tuple[Fraction, Picture]]:
+        """Yield all images with their times in seconds, or with 0 if they have none."""
+        if self._single is not None:
+            yield Fraction(0), self._single
+        elif self._movie is not None:
+            for frame in self._movie.frames():
                 yield frame.time, of_rgb(frame.rgb, frame.alpha)
         elif self.files:
             for path in self.files.values():
-                yield Fraction(0), read_picture(path, self._size)
+                yield Fraction(0), read_image(path, self._size)
         else:
-            yield from read_pictures(self.path, self._size)
+            yield from read_images(self.path, self._size)
 
-    def _counted(self, start: int) -> Iterator[Picture]:
-        pictures = itertools.islice(self._pictures(), start - self._first, None)
-        return (picture for _, picture in pictures)
+    def _match_by_count(self, start: int) -> Iterator[Picture]:
+        images = itertools.islice(self._images(), start - self._first, None)
+        return (image for _, image in images)
 
-    def _timed(self, start: int) -> Iterator[Picture]:
-        """Yield for each frame of the video the picture that is shown at its middle. The last one stays a little longer."""
+    def _match_by_time(self, start: int) -> Iterator[Picture]:
+        """Yield for each frame of the video the image that is shown at its middle. The last one stays a little longer."""
         assert self._video is not None
         times = list(itertools.islice(self._video.times(), self._first, None))
         times = [time - times[0] for time in times[start - self._first :]]
         steps = [b - a for a, b in itertools.pairwise(times)]
         half = (sorted(steps)[len(steps) // 2] if steps else 1 / self._video.info.frame_rate) / 2
-        pictures = self._pictures()
-        here = next(pictures)
-        there = next(pictures, None)
+        images = self._images()
+        here = next(images)
+        there = next(images, None)
         longest = Fraction(0)
         for time in times:
             while there is not None and there[0] <= time + half:
                 longest = max(longest, there[0] - here[0])
                 here = there
-                there = next(pictures, None)
+                there = next(images, None)
             if there is None and time > here[0] + max(longest, 2 * half) * 2:
                 return
             yield here[1]
@@ -269,7 +270,7 @@ class Masks:
         """Refuse masks that are all black or all white. Reading stops as soon as both are found."""
         some_white = inverted
         some_black = False
-        made = (self._meaning.mask(picture) for _, picture in self._pictures())
+        made = (self._meaning.mask(image) for _, image in self._images())
         for mask in made if self.still is None else [self.still]:
             some_white = some_white or bool(mask.any())
             some_black = some_black or bool(mask.min() <= 0.5)
@@ -298,13 +299,13 @@ class Masks:
 
 def read_mask_image(path: Path, size: tuple[int, int]) -> np.ndarray:
     """Read a mask image as float32 ``[H, W]``. It may be all black."""
-    picture = read_picture(path, size)
+    image = read_image(path, size)
     meaning = Meaning(path)
-    meaning.see(picture)
-    return meaning.mask(picture)
+    meaning.see(image)
+    return meaning.mask(image)
 
 
-def _is_of_part(count: int, own: np.ndarray, edges: np.ndarray, part: range) -> bool:
+def _is_of_part(count: int, mask_times: np.ndarray, edges: np.ndarray, part: range) -> bool:
     """Return whether masks are as many or as long as the frames from the start of a part, to its end or to the video's.
 
     Args:
@@ -312,37 +313,36 @@ def _is_of_part(count: int, own: np.ndarray, edges: np.ndarray, part: range) -> 
         edges: the same for the frames of the video.
     """
     is_as_many = count in (len(part), len(edges) - 1 - part.start)
-    if not len(own):
+    if not len(mask_times):
         return is_as_many
-    step = own[-1] / count
-    off_part = np.abs(edges[[part.stop, -1]] - edges[part.start] - own[-1]).min()
-    is_whole = abs(edges[-1] - own[-1]) <= min(off_part, step)
+    step = mask_times[-1] / count
+    off_part = np.abs(edges[[part.stop, -1]] - edges[part.start] - mask_times[-1]).min()
+    is_whole = abs(edges[-1] - mask_times[-1]) <= min(off_part, step)
     return not is_whole and (is_as_many or bool(off_part < step / 2))
 
 
 def _fitting_size(
     mask: Path | Video, size: tuple[int, int], video: Video | None
 ) -> tuple[int, int]:
-    """Return the size that a mask must have. That of a photograph may also be as small as the film."""
-    if video is not None and video.info.is_photograph:
-        film = Photograph(video.info.path).info
-        with suppress(MediaError):
-            own = (
-                picture_size(mask)
-                if isinstance(mask, Path)
-                else (mask.info.width, mask.info.height)
-            )
-            if own == (film.width, film.height):
-                return film.height, film.width
+    """Return the size that a mask must have. For a photograph, that may also be the size of the video made from it."""
+    if video is None or not video.info.is_photograph:
+        return size
+    made = Photograph(video.info.path).info
+    with suppress(MediaError):
+        found = (
+            picture_size(mask) if isinstance(mask, Path) else (mask.info.width, mask.info.height)
+        )
+        if found == (made.width, made.height):
+            return made.height, made.width
     return size
 
 
 def _images_in(folder: Path, video: Video | None, part: slice) -> dict[int, Path]:
     """Return the images of a folder by their frames. Hidden files and files of other kinds are ignored."""
-    files = sorted(filter(_is_mask_file, folder.iterdir()), key=_natural)
+    files = sorted(filter(_is_mask_file, folder.iterdir()), key=_natural_key)
     if not files:
         raise _without_images(folder)
-    if clash := _clashing(files):
+    if clash := _find_unclear_name(files):
         raise MaskError(
             "the names in the mask folder {folder} do not show which frame {file} belongs to; "
             "keep one image for each frame, with its number in its name",
@@ -357,7 +357,7 @@ def _images_in(folder: Path, video: Video | None, part: slice) -> dict[int, Path
 
 
 def _by_time(files: Sequence[Path], video: Video) -> dict[int, Path]:
-    """Match pictures at an even rate to unevenly spaced frames. Return nothing if their number does not fit."""
+    """Match images at an even rate to unevenly spaced frames. Return nothing if their number does not fit."""
     rate = video.even_rate
     if rate is None:
         return {}
@@ -376,7 +376,7 @@ def _without_images(folder: Path) -> MaskError:
         return MaskError(
             "the mask folder {folder} holds no images, but the folder {inside}; name the one with an image for each frame",
             folder=folder,
-            inside=min(inside, key=lambda name: (inside[name].lower() in _PHOTOGRAPHS, name)),
+            inside=min(inside, key=lambda name: (inside[name].lower() in _PHOTO_SUFFIXES, name)),
         )
     return MaskError(
         "the mask folder {folder} holds no images; put one for each frame there", folder=folder
@@ -392,17 +392,17 @@ def _begins_with_time(name: str) -> bool:
 def _is_mask_file(path: Path) -> bool:
     if path.name.startswith(".") or not path.is_file():
         return False
-    if path.suffix.lower() in _IMAGES:
+    if path.suffix.lower() in _IMAGE_SUFFIXES:
         return True
     try:
-        return is_picture(path) and not is_json(path)
+        return is_image(path) and not is_json(path)
     except MediaError:
         return False
 
 
-def _must_be_picture(path: Path) -> bool:
+def _must_be_image(path: Path) -> bool:
     """Return whether a file has the suffix of an image and is not a video. Reading it reports what is wrong."""
-    if path.suffix.lower() not in _IMAGES:
+    if path.suffix.lower() not in _IMAGE_SUFFIXES:
         return False
     try:
         Video(path)
@@ -411,7 +411,7 @@ def _must_be_picture(path: Path) -> bool:
     return False
 
 
-def _natural(path: Path) -> list[tuple[int, str]]:
+def _natural_key(path: Path) -> list[tuple[int, str]]:
     """Return a key that sorts names by the numbers in them: 2 before 10."""
     return [(int(p), "") if p.isdecimal() else (-1, p) for p in re.split(r"(\d+)", path.name)]
 
@@ -436,8 +436,8 @@ def _frame_numbers(files: Sequence[Path], video: Video | None) -> Sequence[int]:
     return [number - begin for number in numbers]
 
 
-def _clashing(files: Sequence[Path]) -> str | None:
-    """Return the name of a file without a number among files with numbers, or None. Files are in natural order."""
+def _find_unclear_name(files: Sequence[Path]) -> str | None:
+    """Return the name of a file whose frame number is missing or repeated, or None. Files are in natural order."""
     if len(files) < 2 or _numbers(files) is not None:
         return None
     groups = [re.findall(r"\d+", path.stem) for path in files]
@@ -451,13 +451,12 @@ def _clashing(files: Sequence[Path]) -> str | None:
         return None
     columns = [[int(text) for text in texts] for texts in zip(*groups, strict=True)]
     frames = max(columns, key=lambda numbers: len(set(numbers)))
-    return next(
-        (path.name for path, number in zip(files, frames, strict=True) if frames.count(number) > 1),
-        files[0].name,
-    )
+    repeated = (path.name for path, n in zip(files, frames, strict=True) if frames.count(n) > 1)
+    return next(repeated, files[0].name)
 
 
 def _numbers(files: Sequence[Path]) -> list[int] | None:
+    """Return the last number in the names that rises from file to file, or None if there is no such number."""
     if len(files) < 2:
         return None
     groups = [re.findall(r"\d+", path.stem) for path in files]

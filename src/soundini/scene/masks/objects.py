@@ -1,10 +1,15 @@
-"""Read the marks by which a user names an object, and follow it through each shot that has some."""
+"""Parse the *marks* by which a user names an object, which are points and boxes, and follow the object through its shots.
 
-from collections.abc import Generator, Iterator, Sequence
-from dataclasses import dataclass
+This serves ``--object`` and the options that keep or add an object. A *row* is the index of a frame in the footage.
+"""
+
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import partial
 
 import numpy as np
 
+from soundini.base.generators import map_events
 from soundini.base.runs import runs
 from soundini.config.pointing import Point, parse_during
 from soundini.config.written import parse_moment
@@ -13,18 +18,28 @@ from soundini.events import MaskMade
 from soundini.scene.footage import Footage, FootageReader
 from soundini.scene.masks.clip import NothingFoundError
 from soundini.scene.masks.shapes import box_doubts, read_numbers
-from soundini.scene.objects.followed import Begun, FollowedObjects, following, subjects_of
-from soundini.scene.objects.following import READ_SIDE, Followed, load_network
+from soundini.scene.objects.followed import subjects_of
+from soundini.scene.objects.following import (
+    READ_SIDE,
+    Followed,
+    ObjectNetwork,
+    follow,
+    load_network,
+)
 from soundini.scene.objects.prompts import Prompt
+from soundini.scene.shot import ShotFootage
 
 SUBJECT = "subject"
 """Stands for the main subject of each shot."""
-NOT = "not:"
+_NOT_PREFIX = "not:"
 """Begins a point that takes away."""
 SHORTEST_LOSS = 0.15
 """Seconds for which an object must be missing before it is reported."""
-_ONE_JUMP = 0.5
-"""Seconds within which several jumps are reported as one."""
+_JUMP_GROUP_SECONDS = 0.5
+"""Several jumps within this time are reported as one."""
+
+Begun = Callable[[range, Followed], None]
+"""Gets the rows of a shot, and the mattes of the object in it while they are still being stored."""
 
 
 @dataclass(frozen=True)
@@ -53,8 +68,8 @@ def parse_marks(text: str, size: tuple[int, int]) -> tuple[list[Mark], bool]:
 
 
 def _mark(text: str, size: tuple[int, int]) -> Mark:
-    adds = not text.lower().startswith(NOT)
-    numbers, at, time = (text if adds else text[len(NOT) :]).partition("@")
+    adds = not text.lower().startswith(_NOT_PREFIX)
+    numbers, at, time = (text if adds else text[len(_NOT_PREFIX) :]).partition("@")
     is_box = len(numbers.replace(",", " ").split()) == 4
     try:
         pairs = read_numbers("box" if is_box and adds else "point", numbers, size) / size[::-1]
@@ -79,6 +94,27 @@ def _mark(text: str, size: tuple[int, int]) -> Mark:
     x, y = corner.tolist()
     width, height = (far - corner).tolist()
     return Mark(text, Point(x, y, moment), width, height, adds)
+
+
+@dataclass(frozen=True, eq=False)
+class FollowedObjects:
+    """The marked object in each shot in which it was followed."""
+
+    footage: Footage
+    shots: Mapping[ShotFootage, Followed]
+
+    def masks(self, images: Iterable[np.ndarray], first: int = 0) -> Iterator[np.ndarray]:
+        """Yield the object's matte in each frame, from some row on. The matte is empty where nothing is edited."""
+        for row, image in enumerate(images, first):
+            shot, frame = self.footage.locate(row)
+            if shot in self.shots and shot.is_edited[frame]:
+                yield self.shots[shot].matte(frame, image)
+            else:
+                yield np.zeros(image.shape[:2], np.float32)
+
+    def rows(self, frames_of: Callable[[Followed], Iterable[int]]) -> list[int]:
+        """Return the rows of the frames that a function selects in each shot."""
+        return [shot.first + n for shot, found in self.shots.items() for n in frames_of(found)]
 
 
 def following_marks(
@@ -116,17 +152,19 @@ def following_marks(
     for shot in footage.camera.shots:
         if shot.first >= rows.stop or shot.first + len(shot) <= rows.start:
             continue
-        own = [m.prompt(row - shot.first) for row, m in placed if 0 <= row - shot.first < len(shot)]
-        if has_subject and not any(prompt.adds for prompt in own):
+        end = shot.first + len(shot)
+        marked = [mark.prompt(row - shot.first) for row, mark in placed if shot.first <= row < end]
+        if has_subject and not any(prompt.adds for prompt in marked):
             found = subjects_of(shot, footage.mattes)
-            own = found and [*found, *own]
-        prompts[shot] = [own] if own else []
-    if has_subject and not any(prompts.values()):
+            marked = found and [*found, *marked]
+        if marked:
+            prompts[shot] = marked
+    if has_subject and not prompts:
         raise NothingFoundError(
             "the video has no clear subject; point at one, such as {option}",
             option=Option(option, "0.5,0.5"),
         )
-    if option == "object" and not any(prompts.values()):
+    if option == "object" and not prompts:
         raise _outside(marks[0], footage, rows)
     network = None if is_rough else load_network(device)
     if network is None and not is_rough:
@@ -136,9 +174,9 @@ def following_marks(
                 'run in your clone of soundini: pip install ".[objects]", and then: soundini weights fetch objects'
             )
         )
-    doubts = list(_doubts(marks, footage, rows, size, during))
+    doubts = list(_report_doubts(marks, footage, rows, size, during))
     try:
-        objects = yield from following(reader, prompts, network, begun=begun)
+        objects = yield from _follow_shots(reader, prompts, network, begun)
     except MaskError as error:
         sought = error.message.values.get("x"), error.message.values.get("y")
         for row, mark in placed:
@@ -154,14 +192,38 @@ def following_marks(
                 )
                 raise NothingFoundError("{problems}", problems=(missed, *doubts)) from None
         raise
-    notes += [*doubts, *_losses(objects, rows, option), *_swaps(objects, rows, option)]
+    notes += doubts + _report_losses(objects, rows, option) + _report_jumps(objects, rows, option)
     return objects
 
 
-def _doubts(
+def _follow_shots(
+    reader: FootageReader,
+    prompts: Mapping[ShotFootage, Sequence[Prompt]],
+    network: ObjectNetwork | None,
+    begun: Begun,
+) -> Generator[MaskMade, None, FollowedObjects]:
+    """Follow the object through each shot that has prompts, as far as its frames are edited."""
+    footage = reader.read(READ_SIDE)
+    total = sum(len(footage.rows_of(shot)) for shot in prompts)
+    report = partial(MaskMade, total=total, is_following=True)
+    done, found, parser = 0, {}, footage.mattes.parser
+    for shot, marked in prompts.items():
+        rows, edited = footage.rows_of(shot), np.flatnonzero(shot.is_edited)
+        if not len(edited):
+            continue
+        images = partial(reader.scenes, READ_SIDE, rows)
+        marked = [replace(prompt, frame=min(prompt.frame, len(rows) - 1)) for prompt in marked]
+        needed = range(edited[0], edited[-1] + 1) if shot.idle else None
+        work = follow(images, marked, parser, network, partial(begun, rows), needed=needed)
+        found[shot] = yield from map_events(work, lambda n, done=done: report(done + n))
+        done += len(rows)
+    return FollowedObjects(footage, found)
+
+
+def _report_doubts(
     marks: Sequence[Mark], footage: Footage, rows: range, size: tuple[int, int], during: str
 ) -> Iterator[Message]:
-    """Say which marks may mean another box or another frame."""
+    """Yield a note for each mark that may mean another box or another frame."""
     first, second, last = (float(footage.times[row]) for row in (rows[0], rows[0] + 1, rows.stop))
     begin = next((begin for begin, end in parse_during(during) if end > first), first)
     for mark in marks:
@@ -193,11 +255,11 @@ def _outside(mark: Mark, footage: Footage, rows: range) -> MaskError:
     )
 
 
-def _losses(objects: FollowedObjects, rows: range, option: str) -> list[Message]:
-    """Say when the object is missing. A correction is only meant for the shots in which it is marked."""
+def _report_losses(objects: FollowedObjects, rows: range, option: str) -> list[Message]:
+    """Report when the object is missing. A kept or added object is expected only in the shots in which it is marked."""
     footage = objects.footage
     edited = np.intersect1d(rows, np.flatnonzero(footage.is_edited)).tolist()
-    meant = [row for row in edited if option == "object" or objects.shots[footage.shot_of(row)]]
+    meant = [row for row in edited if option == "object" or footage.shot_of(row) in objects.shots]
     unseen = np.setdiff1d(meant[:1] if footage.is_still else meant, objects.rows(Followed.seen))
     missing = runs(np.isin(np.arange(rows.stop), unseen))
     spans = [(float(footage.times[first]), float(footage.times[stop])) for first, stop in missing]
@@ -218,13 +280,13 @@ def jump_spans(rows: Sequence[int], footage: Footage) -> list[range]:
     """Join the ascending rows of jumps that closely follow each other."""
     spans: list[range] = []
     for row in rows:
-        is_close = spans and footage.times[row] - footage.times[spans[-1][-1]] < _ONE_JUMP
+        is_close = spans and footage.times[row] - footage.times[spans[-1][-1]] < _JUMP_GROUP_SECONDS
         spans.append(range(spans.pop().start if is_close else row, row + 1))
     return spans
 
 
-def _swaps(objects: FollowedObjects, rows: range, option: str) -> list[Message]:
-    """Say when a look-alike may have taken the object's place."""
+def _report_jumps(objects: FollowedObjects, rows: range, option: str) -> list[Message]:
+    """Report when a look-alike may have taken the object's place."""
     footage = objects.footage
     spans = jump_spans([row for row in objects.rows(Followed.jumps) if row in rows], footage)
     times = [f"{float(footage.times[span.start]):.1f}" for span in spans]

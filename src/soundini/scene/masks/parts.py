@@ -1,4 +1,7 @@
-"""Makes masks of the parts of a scene, such as its sky, its ground and its people."""
+"""Make masks of the parts of a scene that a user names, such as ``--region sky``.
+
+The parts are the classes of the scene parser. The *figures* among them are people, animals and vehicles.
+"""
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
@@ -17,22 +20,19 @@ from soundini.scene.masks.clip import NothingFoundError
 from soundini.scene.mattes import MatteSource, matte_source
 from soundini.scene.parts import FOREGROUND, PARTS, total_share
 
-_NAMEABLE = PARTS[:-1]
-"""Parts that users can name."""
-_SINGULAR = {"people": "person"} | {part.removesuffix("s"): part for part in _NAMEABLE}
 BACKGROUND = "background"
 """Name of everything but people."""
-_OUTLINED = frozenset((*FOREGROUND, BACKGROUND))
-_BETWEEN = re.compile(r"\s*[,;+&/]\s*|\s+(?:and\s+)?")
-"""Between the names of two parts."""
-_LEAST_NAMED = 0.005
-"""Smallest share of the video that a part must fill to be named in a message."""
 
-_FROM = 0.35
-_TO = 0.65
-"""Shares of a part at which a pixel begins to belong to it, and at which it belongs to it fully."""
-_DOUBT = 0.15
-"""Added to both shares where a tight mask grows beyond its fitted edge."""
+_NAMEABLE = PARTS[:-1]
+_SINGULAR = {"people": "person"} | {part.removesuffix("s"): part for part in _NAMEABLE}
+_PARTS_WITH_ALPHA = frozenset((*FOREGROUND, BACKGROUND))
+_SEPARATOR = re.compile(r"\s*[,;+&/]\s*|\s+(?:and\s+)?")
+_MIN_MENTIONED_AREA = 0.005
+"""Fraction of the video that a part must fill to be mentioned in a message."""
+_MASK_RAMP = (0.35, 0.65)
+"""Probabilities of a part over which its mask rises from 0 to 1."""
+_TIGHT_MARGIN = 0.15
+"""Added to both probabilities where a tight mask grows beyond its fitted edge."""
 
 
 def parts_of(frame: np.ndarray, mattes: MatteSource) -> np.ndarray:
@@ -43,7 +43,7 @@ def parts_of(frame: np.ndarray, mattes: MatteSource) -> np.ndarray:
 
 def has_alpha(names: str) -> bool:
     """Return whether a region ends at the outlines of figures, so that its mask is their alpha."""
-    return _OUTLINED.issuperset(names_in(names))
+    return _PARTS_WITH_ALPHA.issuperset(names_in(names))
 
 
 def shows_ground(names: str) -> bool:
@@ -53,12 +53,12 @@ def shows_ground(names: str) -> bool:
 
 
 def other_parts(names: str, without: str) -> str:
-    """Return those of some parts that are not among others, joined by commas."""
+    """Remove some parts from a list of names, and join the rest by commas."""
     return ",".join(name for name in names_in(names) if name not in names_in(without))
 
 
 def names_in(text: str) -> list[str]:
-    words = [word for word in _BETWEEN.split(text.strip().lower()) if word]
+    words = [word for word in _SEPARATOR.split(text.strip().lower()) if word]
     return [_SINGULAR.get(word.removesuffix("s"), word) for word in words]
 
 
@@ -79,7 +79,7 @@ def _mask_of(layers: Layers, names: list[str], *, tight: bool) -> np.ndarray:
     if has_alpha(",".join(names)):
         return _share_of(layers, names)
     if not tight:
-        return _belongs(_share_of(layers, names))
+        return _threshold(_share_of(layers, names))
     if not shows_ground(",".join(names)):
         return _up_to_figures(layers, names)
     ground = _part_of_ground(layers, names)
@@ -97,12 +97,13 @@ def _part_of_ground(layers: Layers, names: list[str]) -> np.ndarray:
         + 0.05 * shrink(blur(total_share(layers.shares, name), 2), layers.ground.shape[::-1])
         for name in GROUND
     )
-    is_water = _belongs(water / (land + water + 1e-9))
+    is_water = _threshold(water / (land + water + 1e-9))
     return layers.ground * (is_water if "water" in names else 1 - is_water)
 
 
-def _belongs(share: np.ndarray) -> np.ndarray:
-    return np.clip((share - _FROM) / (_TO - _FROM), 0, 1)
+def _threshold(share: np.ndarray) -> np.ndarray:
+    low, high = _MASK_RAMP
+    return np.clip((share - low) / (high - low), 0, 1)
 
 
 def _share_of(layers: Layers, names: list[str]) -> np.ndarray:
@@ -112,17 +113,17 @@ def _share_of(layers: Layers, names: list[str]) -> np.ndarray:
 
 
 def _up_to_figures(layers: Layers, names: list[str]) -> np.ndarray:
-    """Return the mask of a sky or a wall up to the outlines of the figures in front, without these and their soft edges."""
-    mask = _belongs(_share_of(layers, names))
+    """Return the mask of a sky or a wall, which reaches up to the soft edges of the figures in front."""
+    mask = _threshold(_share_of(layers, names))
     if BACKGROUND in names:
         names = [part for part in PARTS if part != "person" or part in names]
     others = [part for part in FOREGROUND if part not in names]
-    own, hidden = (
+    named, hidden = (
         cv2.blur(layers.shares[np.isin(PARTS, parts)].sum(0), (3, 3)) for parts in (names, others)
     )
     # Elsewhere the fitted edge is better, as for a sky behind twigs.
-    seen = (own / (1.05 - hidden) - _DOUBT) * np.clip(8 * hidden, 0, 1)
-    extended = np.maximum(mask, _belongs(cv2.resize(seen, mask.shape[::-1])))
+    seen = (named / (1.05 - hidden) - _TIGHT_MARGIN) * np.clip(8 * hidden, 0, 1)
+    extended = np.maximum(mask, _threshold(cv2.resize(seen, mask.shape[::-1])))
     return extended * np.maximum(1 - 3 * layers.of(*others), 0)
 
 
@@ -160,22 +161,22 @@ def named_masks(
 ) -> Iterator[np.ndarray]:
     """Yield the mask of some parts in each frame, or an empty one without mattes. See :func:`masks_of_parts`."""
     wanted = known_names(names)
-    shown = False
-    found = np.zeros(len(PARTS))
-    done, before, mask = 0, None, np.empty(0)
+    is_found = False
+    areas = np.zeros(len(PARTS))
+    parsed, before, mask = 0, None, np.empty(0)
     for row, seen in enumerate(frames):
         if seen.mattes is None:
             if before is None or before.mattes is not None:
                 mask = np.zeros(seen.picture.shape[:2], np.float32)
         elif seen is not before:
             mask = mask_of_parts(by_frame[row] or names if by_frame else names, seen, tight=tight)
-            shown = shown or bool((mask > 0.5).any())
-            found += (seen.mattes.parts > 0.5).mean((1, 2))
-            done += 1
+            is_found = is_found or bool((mask > 0.5).any())
+            areas += (seen.mattes.parts > 0.5).mean((1, 2))
+            parsed += 1
         before = seen
         yield mask
-    if not shown:
-        largest = [PARTS[i] for i in np.argsort(-found) if found[i] > _LEAST_NAMED * done]
+    if not is_found:
+        largest = [PARTS[i] for i in np.argsort(-areas) if areas[i] > _MIN_MENTIONED_AREA * parsed]
         others = [part for part in largest if part in _NAMEABLE and part not in wanted]
         raise NothingFoundError(
             "no {region} is seen in the video; there is {parts}",

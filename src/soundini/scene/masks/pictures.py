@@ -1,4 +1,7 @@
-"""Reads mask pictures from files."""
+"""Read the raw values of masks from image files, NumPy arrays and COCO's JSON, whatever the files are called.
+
+:mod:`soundini.scene.masks.values` then decides what the values mean.
+"""
 
 import io
 import json
@@ -32,18 +35,17 @@ from soundini.scene.masks.shapes import shape_mask
 from soundini.scene.masks.values import Picture
 
 ARRAY = "NPY"
-"""Name for arrays of NumPy. Their pictures have no times, like those of a TIFF."""
+"""Name for arrays of NumPy. Their images have no times, like those of a TIFF."""
 _NUMPY = b"\x93NUMPY"
 _JSON = re.compile(r"\s*(\{\s*[\"}]|\[\s*[\[\]{\d-])")
 _DARK_LEVEL = 32
 """Colours of a palette below this level count as black."""
 _MAX_JSON_BYTES = 64 * 2**20
-_CORNERS = 6
-"""Coordinates of the smallest polygon."""
+_MIN_POLYGON_NUMBERS = 6
 
 
-def is_picture(path: Path) -> bool:
-    """Return whether a file is a picture, an array of numbers or a run-length mask, whatever its name is."""
+def is_image(path: Path) -> bool:
+    """Return whether a file is an image, an array of numbers or a run-length mask, whatever its name is."""
     if _is_array(path) or is_json(path):
         return True
     try:
@@ -64,10 +66,10 @@ def is_json(path: Path) -> bool:
     return is_text and bool(_JSON.match(head.decode(json.detect_encoding(head), "ignore")))
 
 
-def count_pictures(path: Path) -> tuple[int, str | None]:
-    """Return the number of pictures in a file, or 1 if it is unknown, and its format: :data:`ARRAY` or Pillow's name."""
+def count_images(path: Path) -> tuple[int, str | None]:
+    """Return the number of images in a file, or 1 if it is unknown, and its format: :data:`ARRAY` or Pillow's name."""
     if _is_array(path):
-        array = _array(path)
+        array = _load_array(path)
         has_frames = array.ndim == 4 or (array.ndim == 3 and array.shape[-1] > 4)
         return len(array) if has_frames else 1, ARRAY
     try:
@@ -78,16 +80,16 @@ def count_pictures(path: Path) -> tuple[int, str | None]:
 
 
 def picture_size(path: Path) -> tuple[int, int]:
-    """Read width and height of an image from its header. They are those of the upright picture."""
+    """Read width and height of an image from its header. They are those of the upright image."""
     check_readable(path)
     with _readable_errors(path), open_picture(path) as image:
         return upright_size(image)
 
 
-def read_picture(path: Path, frame_size: tuple[int, int]) -> Picture:
+def read_image(path: Path, frame_size: tuple[int, int]) -> Picture:
     """Read an image, a NumPy array (``.npy``) or a COCO mask (JSON), which must have the video's height and width."""
     if _is_array(path):
-        return _of_array(path, _array(path), frame_size)
+        return _of_array(path, _load_array(path), frame_size)
     if is_json(path):
         return Picture(_coco_mask(path, frame_size), "grey")
     with _readable_errors(path):
@@ -102,10 +104,10 @@ def read_picture(path: Path, frame_size: tuple[int, int]) -> Picture:
             return of_image(ImageOps.exif_transpose(image))
 
 
-def read_pictures(path: Path, frame_size: tuple[int, int]) -> Iterator[tuple[Fraction, Picture]]:
-    """Read a file of several pictures, each with its time in seconds. Those of an array are a second apart."""
+def read_images(path: Path, frame_size: tuple[int, int]) -> Iterator[tuple[Fraction, Picture]]:
+    """Read a file of several images, each with its time in seconds. Those of an array are a second apart."""
     if _is_array(path):
-        for number, values in enumerate(_array(path)):
+        for number, values in enumerate(_load_array(path)):
             yield Fraction(number), _of_array(path, values, frame_size)
         return
     time = Fraction(0)
@@ -147,7 +149,7 @@ def _readable_errors(path: Path) -> Iterator[None]:
         raise
     except Image.UnidentifiedImageError:
         raise _unreadable(path, Message("it is not a picture")) from None
-    except Exception as error:  # a damaged picture makes the decoder fail with any kind of error
+    except Exception as error:  # a damaged image makes the decoder fail with any kind of error
         raise _unreadable(path, reason(error)) from None
 
 
@@ -171,7 +173,7 @@ def of_image(image: Image.Image) -> Picture:
         palette = np.array(image.getpalette("RGB") or [], np.uint8).reshape(-1, 3)
         used = palette[np.unique(indices[indices < len(palette)])]
         if not (used == used[:, :1]).all():
-            return Picture(_from_black(indices, palette), "index", alpha)
+            return Picture(_black_first(indices, palette), "index", alpha)
         return Picture(np.asarray(image.convert("L")), "grey", alpha)
     if image.mode.startswith("I"):
         return Picture(np.asarray(image).astype(np.int64), "integer", alpha)
@@ -182,7 +184,7 @@ def of_image(image: Image.Image) -> Picture:
     return of_rgb(np.asarray(image.convert("RGB")), alpha)
 
 
-def _from_black(indices: np.ndarray, palette: np.ndarray) -> np.ndarray:
+def _black_first(indices: np.ndarray, palette: np.ndarray) -> np.ndarray:
     """Renumber indices so that black is 0, the background. Programs that save space sort palettes in other ways."""
     black = np.flatnonzero(palette.max(1) < _DARK_LEVEL)
     is_black = np.isin(indices, black)
@@ -192,13 +194,13 @@ def _from_black(indices: np.ndarray, palette: np.ndarray) -> np.ndarray:
 
 
 def of_rgb(rgb: np.ndarray, alpha: np.ndarray | None = None) -> Picture:
-    """Make a picture from red, green and blue. It is grey if all channels are equal."""
+    """Make an image from red, green and blue. It is grey if all channels are equal."""
     if (rgb[..., :1] == rgb[..., 1:]).all():
         return Picture(rgb[..., 0], "grey", alpha)
     return Picture(rgb, "colour", alpha)
 
 
-def _array(path: Path) -> np.ndarray:
+def _load_array(path: Path) -> np.ndarray:
     try:
         array = np.load(path, mmap_mode="r", allow_pickle=False)
     except (OSError, ValueError, EOFError) as error:
@@ -236,20 +238,20 @@ def mask_png(mask: np.ndarray) -> bytes:
     """Encode a mask, ``[H, W]`` in [0, 1], as a PNG that reads back as the same mask, to 1/255."""
     # Reading stretches a mask's brightness a little, so the level is stored as alpha.
     levels = np.rint(mask * 255).astype(np.uint8)
-    picture = np.dstack([np.full((*levels.shape, 3), 255, np.uint8), levels])
+    rgba = np.dstack([np.full((*levels.shape, 3), 255, np.uint8), levels])
     out = io.BytesIO()
-    Image.fromarray(picture).save(out, "PNG")
+    Image.fromarray(rgba).save(out, "PNG")
     return out.getvalue()
 
 
 def _coco_mask(path: Path, frame_size: tuple[int, int]) -> np.ndarray:
-    """Read a COCO mask: run lengths, polygons, or the annotations of one picture. 255 is inside.
+    """Read a COCO mask: run lengths, polygons, or the annotations of one image. 255 is inside.
 
     The format is described at cocodataset.org/#format-data.
     """
     try:
         annotations = _annotations(path, json.loads(read_text(path, _MAX_JSON_BYTES)), frame_size)
-        layers = [_coco_shape(path, _outlined(each), frame_size) for each in annotations]
+        layers = [_coco_shape(path, _shape_of(each), frame_size) for each in annotations]
         return np.maximum.reduce(layers)
     except ValueError, LookupError, TypeError, AttributeError, RecursionError:
         raise MaskError(
@@ -272,14 +274,14 @@ def _annotations(path: Path, content: Any, frame_size: tuple[int, int]) -> list[
             file=path,
         )
     if isinstance(content, dict):
-        (picture,) = {each.get("image_id") for each in annotations}
+        (image_id,) = {each.get("image_id") for each in annotations}
         for image in content.get("images") or []:
-            if image.get("id") == picture:
+            if image.get("id") == image_id:
                 check_size(path, (int(image["height"]), int(image["width"])), frame_size)
     return annotations
 
 
-def _outlined(annotation: Any) -> Any:
+def _shape_of(annotation: Any) -> Any:
     """Return the polygons or run lengths of an annotation. If it has neither, as after detection, its box becomes a polygon."""
     if not isinstance(annotation, dict):
         return annotation
@@ -295,7 +297,7 @@ def _coco_shape(path: Path, shape: object, frame_size: tuple[int, int]) -> np.nd
     if isinstance(shape, list):
         polygons = shape if shape and isinstance(shape[0], list) else [shape]
         drawn = np.zeros(frame_size, np.uint8)
-        for numbers in (polygon for polygon in polygons if len(polygon) >= _CORNERS):
+        for numbers in (polygon for polygon in polygons if len(polygon) >= _MIN_POLYGON_NUMBERS):
             text = ",".join(repr(float(number)) for number in numbers)
             inside = shape_mask("polygon", text, frame_size)
             drawn = np.maximum(drawn, np.rint(255 * inside).astype(np.uint8))

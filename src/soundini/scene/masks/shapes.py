@@ -1,4 +1,7 @@
-"""Draws, grows, softens and measures masks, which are arrays ``[H, W]`` in [0, 1]."""
+"""Draw masks from the boxes, ellipses and polygons that a user writes, and grow, feather and display masks.
+
+A mask is ``[H, W]`` in [0, 1], and 1 is edited.
+"""
 
 import math
 import re
@@ -24,17 +27,17 @@ _FORM = {
 _MAX_COORDINATE = 1e12
 """Pixels. Sums of larger coordinates overflow."""
 _SUBPIXEL_BITS = 4
-_SAMPLES = 4
+_SUPERSAMPLING = 4
 _DECIMALS = 6
 """Decimals to which positions in pixels are rounded."""
-_MIN_RAMP = 1e-3
-"""Pixels. A narrower ramp ends before the next pixel, and dividing by its width overflows."""
-_HOLE_RAMP = 0.25
+_MIN_RAMP_PIXELS = 1e-3
+"""A narrower ramp ends before the next pixel, and dividing by its width overflows."""
+_MAX_HOLE_RAMP = 0.25
 """Fraction of the way to the middle of a hole that the soft edge covers at most."""
-_SPARED = 0.1
-"""Fraction of the frame below which all that a mask leaves out is a thing, also in a corner."""
-_OVERHANG = 0.1
-"""Share of a box's side that may lie beyond the frame without a doubt."""
+_MAX_SPARED_AREA = 0.1
+"""If a mask leaves out less of the frame, all of that is taken for the outline of an object, even in a corner."""
+_MAX_OVERHANG = 0.1
+"""Share of a box's side that may lie beyond the frame without a note to the user."""
 _TINT = np.array([255, 96, 0], np.float32)
 
 
@@ -57,7 +60,7 @@ def shape_mask(kind: ShapeKind, text: str, frame_size: tuple[int, int]) -> np.nd
     if kind == "ellipse":
         angles = np.linspace(0, 2 * np.pi, 256, endpoint=False)
         pairs = pairs[0] + pairs[1] * np.stack([np.cos(angles), np.sin(angles)], 1)
-    mask = _box(pairs, frame_size) if kind == "box" else _filled(pairs, frame_size)
+    mask = _draw_box(pairs, frame_size) if kind == "box" else _draw_polygon(pairs, frame_size)
     if not mask.any():
         raise MaskError(
             "the {kind} {numbers} is outside the {width}x{height} frame; give {form} inside it",
@@ -71,11 +74,11 @@ def shape_mask(kind: ShapeKind, text: str, frame_size: tuple[int, int]) -> np.nd
 
 
 def box_doubts(text: str, frame_size: tuple[int, int]) -> Iterator[Message]:
-    """Say if a box reaches far beyond the frame, and would fit if its numbers were two corners."""
+    """Yield a note if a box reaches far beyond the frame, and would fit if its numbers were two corners."""
     corner, sides = read_numbers("box", text, frame_size)
     frame = np.array(frame_size[::-1])
     are_corners = (corner < sides).all() and (sides <= frame).all()
-    if are_corners and (corner + sides - frame > _OVERHANG * sides).any():
+    if are_corners and (corner + sides - frame > _MAX_OVERHANG * sides).any():
         yield Message(
             "the box {numbers} leaves the frame and is cut; its last two numbers are width and height, "
             "so if you meant two corners, write {box}",
@@ -83,7 +86,7 @@ def box_doubts(text: str, frame_size: tuple[int, int]) -> Iterator[Message]:
         )
 
 
-def _box(pairs: np.ndarray, frame_size: tuple[int, int]) -> np.ndarray:
+def _draw_box(pairs: np.ndarray, frame_size: tuple[int, int]) -> np.ndarray:
     """Draw a box, with the exact coverage of each pixel."""
     (x, y), (w, h) = pairs
 
@@ -95,11 +98,11 @@ def _box(pairs: np.ndarray, frame_size: tuple[int, int]) -> np.ndarray:
     return covered.astype(np.float32)
 
 
-def _filled(points: np.ndarray, frame_size: tuple[int, int]) -> np.ndarray:
+def _draw_polygon(points: np.ndarray, frame_size: tuple[int, int]) -> np.ndarray:
     height, width = frame_size
-    canvas = np.zeros((height * _SAMPLES, width * _SAMPLES), np.uint8)
+    canvas = np.zeros((height * _SUPERSAMPLING, width * _SUPERSAMPLING), np.uint8)
     limit = 4 * max(height, width)
-    scaled = np.clip(points, -limit, limit) * _SAMPLES - 0.5
+    scaled = np.clip(points, -limit, limit) * _SUPERSAMPLING - 0.5
     fixed = np.rint(scaled * (1 << _SUBPIXEL_BITS)).astype(np.int32)
     cv2.fillPoly(canvas, [fixed], 255, shift=_SUBPIXEL_BITS)
     mask = cv2.resize(canvas, (width, height), interpolation=cv2.INTER_AREA)
@@ -111,6 +114,7 @@ def read_numbers(
 ) -> np.ndarray:
     """Return the numbers of a shape in pixels, as pairs for x and y."""
     text = text.strip(" ()[]")
+    # Four numbers between spaces or semicolons may have decimal commas. Otherwise commas separate the numbers.
     parts = re.split(r"\s*;\s*|\s+", text)
     if kind == "polygon" or len(parts) != 4 or any(part[-1:] == "," for part in parts):
         parts = re.split(r"\s*,\s*|\s+" if "," in text else r"\s*;\s*|\s+", text)
@@ -121,11 +125,8 @@ def read_numbers(
     percentages = text.count("%")
     if percentages and any(v for p, v in zip(parts, values, strict=False) if "%" not in p):
         values = []
-    enough = (
-        len(values) >= 6 and len(values) % 2 == 0
-        if kind == "polygon"
-        else len(values) == len(_FORM[kind].split(","))
-    )
+    is_polygon = len(values) >= 6 and len(values) % 2 == 0
+    enough = is_polygon if kind == "polygon" else len(values) == len(_FORM[kind].split(","))
     if not enough or not all(abs(v) <= _MAX_COORDINATE for v in values):
         raise MaskError(
             "{numbers!r} is not a valid {kind}; write it as {form}, in pixels or fractions",
@@ -134,9 +135,8 @@ def read_numbers(
             form=_FORM[kind],
         )
     pairs = np.array(values, float).reshape(-1, 2)
-    if max(abs(v) for v in values) <= 1 and (
-        percentages or any(re.search("[.,]", p) for p in parts)
-    ):
+    has_decimals = any(re.search("[.,]", part) for part in parts)
+    if np.abs(pairs).max() <= 1 and (percentages or has_decimals):
         pairs = np.round(pairs * (frame_size[1], frame_size[0]), _DECIMALS)
     if kind in ("box", "ellipse") and (pairs[1] <= 0).any():
         raise MaskError(
@@ -152,7 +152,7 @@ def dilate(mask: np.ndarray, pixels: float) -> np.ndarray:
     radius = round(abs(pixels))
     if radius == 0:
         return mask
-    if radius >= np.hypot(*mask.shape):  # the disc covers the picture from anywhere in it
+    if radius >= np.hypot(*mask.shape):  # the disc covers the image from anywhere in it
         return np.full_like(mask, mask.max() if pixels > 0 else mask.min())
     y, x = np.mgrid[-radius : radius + 1, -radius : radius + 1]
     disc = (x * x + y * y <= (radius + 0.5) ** 2).astype(np.uint8)
@@ -168,10 +168,10 @@ def feather(mask: np.ndarray, pixels: float, *, spares: bool = False) -> np.ndar
     that what was left out stays as it is.
 
     Args:
-        spares: whether there is no ramp at all in a hole, nor in a dent at the border. These are the outlines of things.
+        spares: whether holes, and dents at the border, get no ramp at all. They are then taken for the outlines of objects.
     """
-    margin = round(pixels / _HOLE_RAMP) + 2  # a hole that is deeper has the whole ramp
-    if pixels < _MIN_RAMP or (box := box_above(mask >= 0.5, 0, margin)) is None:
+    margin = round(pixels / _MAX_HOLE_RAMP) + 2  # a hole that is deeper has the whole ramp
+    if pixels < _MIN_RAMP_PIXELS or (box := box_above(mask >= 0.5, 0, margin)) is None:
         return mask
     outside = (mask[box] < 0.5).astype(np.uint8)
     distance = cv2.distanceTransform(outside, cv2.DIST_L2, cv2.DIST_MASK_PRECISE)
@@ -183,8 +183,8 @@ def feather(mask: np.ndarray, pixels: float, *, spares: bool = False) -> np.ndar
     if spares:
         borders = (holes[0], holes[-1], holes[:, 0], holes[:, -1])
         touched = sum(np.bincount(border, minlength=count) > 0 for border in borders)
-        depths[(touched <= 1) | (mask.mean() > 1 - _SPARED)] = 0
-    reach = np.clip(_HOLE_RAMP * depths, _MIN_RAMP, pixels)
+        depths[(touched <= 1) | (mask.mean() > 1 - _MAX_SPARED_AREA)] = 0
+    reach = np.clip(_MAX_HOLE_RAMP * depths, _MIN_RAMP_PIXELS, pixels)
     near = (distance > 0) & (distance < pixels)
     ramp = (distance == 0).astype(np.float32)
     ramp[near] = 0.5 * (1 + np.cos(np.pi * np.minimum(distance[near] / reach[holes[near]], 1)))
@@ -196,12 +196,11 @@ def feather(mask: np.ndarray, pixels: float, *, spares: bool = False) -> np.ndar
 def overlay(rgb: np.ndarray, mask: np.ndarray) -> np.ndarray:
     """Tint and outline the mask in a frame, ``uint8 [H, W, 3]``, and dim the rest."""
     weight = mask[..., None].astype(np.float32)
-    picture = rgb.astype(np.float32)
-    out = np.rint((1 - weight) * 0.55 * picture + weight * (0.65 * picture + 0.35 * _TINT))
+    image = rgb.astype(np.float32)
+    out = np.rint((1 - weight) * 0.55 * image + weight * (0.65 * image + 0.35 * _TINT))
     out = np.ascontiguousarray(out.clip(0, 255).astype(np.uint8))
-    outlines, _ = cv2.findContours(
-        (mask >= 0.5).astype(np.uint8), cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_NONE
-    )
+    solid = (mask >= 0.5).view(np.uint8)
+    outlines, _ = cv2.findContours(solid, cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_NONE)
     thickness = max(1, round(max(mask.shape) / 500))
     cv2.drawContours(out, outlines, -1, (255, 255, 255), thickness)
     return out

@@ -1,4 +1,4 @@
-"""Keep the masks of an edit on disk."""
+"""Keep the masks of an edit in a temporary file, so that memory does not grow with the length of the video."""
 
 import tempfile
 import weakref
@@ -11,7 +11,7 @@ from soundini.base.boxes import Box, bounds
 
 
 class MaskSpool:
-    """Masks as compressed bytes in a temporary file: memory does not grow with the length of the video.
+    """A list of masks, ``[H, W]`` in [0, 1], which are compressed on disk.
 
     Levels are rounded to 1/255, and 0 stays 0. A mask that serves successive frames is stored once.
 
@@ -22,40 +22,40 @@ class MaskSpool:
     def __init__(self, masks: Iterable[np.ndarray] = ()) -> None:
         self._file = tempfile.TemporaryFile()  # noqa: SIM115 -- lives as long as the spool
         weakref.finalize(self, self._file.close)
-        self._places: list[tuple[int, int]] = []
-        self._last: np.ndarray | None = None
-        self._read = (-1, 0), np.empty(0)
+        self._spans: list[tuple[int, int]] = []
+        self._last_added: np.ndarray | None = None
+        self._last_read = (-1, 0), np.empty(0)
         self.bounds: list[Box | None] = []
         for mask in masks:
             self.add(mask)
 
     def add(self, mask: np.ndarray) -> None:
-        if mask is self._last:
-            self._places.append(self._places[-1])
+        if mask is self._last_added:
+            self._spans.append(self._spans[-1])
             self.bounds.append(self.bounds[-1])
             return
         data = zlib.compress(np.rint(mask * 255).astype(np.uint8).tobytes(), 1)
-        start = sum(self._places[-1]) if self._places else 0
+        start = sum(self._spans[-1]) if self._spans else 0
         self._file.seek(start)
         self._file.write(data)
-        self._places.append((start, len(data)))
+        self._spans.append((start, len(data)))
         self.bounds.append(bounds(mask))
-        self._last = mask
+        self._last_added = mask
 
     def __len__(self) -> int:
-        return len(self._places)
+        return len(self._spans)
 
     def __iter__(self) -> Iterator[np.ndarray]:
         return map(self.__getitem__, range(len(self)))
 
     def __getitem__(self, frame: int) -> np.ndarray:
-        place = self._places[frame]
-        if place != self._read[0]:
-            assert self._last is not None
-            self._file.seek(place[0])
-            levels = np.frombuffer(zlib.decompress(self._file.read(place[1])), np.uint8)
-            self._read = place, levels.reshape(self._last.shape).astype(np.float32) / 255
-        return self._read[1]
+        span = self._spans[frame]
+        if span != self._last_read[0]:
+            assert self._last_added is not None
+            self._file.seek(span[0])
+            levels = np.frombuffer(zlib.decompress(self._file.read(span[1])), np.uint8)
+            self._last_read = span, levels.reshape(self._last_added.shape).astype(np.float32) / 255
+        return self._last_read[1]
 
     def close(self) -> None:
         """Free the disk space now, and not only with the spool."""

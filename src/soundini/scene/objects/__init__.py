@@ -1,1 +1,1 @@
-"""Follow one object through a shot, from a point or a box."""
+"""Follow objects through a shot, with SAM (Segment Anything) or by colours: marked objects, figures, and the ground."""

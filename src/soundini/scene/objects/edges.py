@@ -1,8 +1,8 @@
-"""Turn the logits of an object into a matte whose edge is that of the picture.
+"""Turn the logits of an object into a matte whose edge is as sharp as the frame's.
 
-Near the outline, a pixel is taken for a mix of the colours just inside and just outside. That is trusted as far as the two
-differ, each is even, and a mix of them explains the pixel. Elsewhere the logits decide. A line such as a lead has no
-inside, so its colour is the one that differs most from the background.
+Near the outline, a pixel is taken for a mix of the colours just inside and just outside. That estimate is trusted as far as the
+two colours differ, each is even, and their mix explains the pixel. Elsewhere the logits decide. A line such as a dog's lead has
+no inside, so its colour is the one that differs most from the background.
 """
 
 import cv2
@@ -11,70 +11,70 @@ import numpy as np
 from soundini.base.boxes import Box, bounds
 from soundini.base.pixels import blur, smoothstep
 from soundini.base.resize import shrink
-from soundini.scene.objects.logits import cut, window_around
+from soundini.scene.objects.logits import crop, window_around
 
-_REACH = 1 / 110
-"""How far an edge may move, as a fraction of the side of the object's window. The network sees no finer."""
-_SOFTNESS = 2.0
-"""Logits at which a pixel is wholly inside or outside, where colours do not tell."""
-_NOISE = 0.04**2
-"""Squared difference of colours that means nothing."""
-_UNEVEN = 2.0
+_MAX_EDGE_SHIFT = 1 / 110
+"""The *reach*: how far an edge may move, as a fraction of the side of the object's window. SAM sees no finer."""
+_LINE_HALF_WIDTH = 3
+"""A thinner part of an object is a line. In units of the reach."""
+_OPAQUE_LOGIT = 2.0
+"""Logit at which the alpha reaches 1 where colours do not tell. At its negative, the alpha reaches 0."""
+_NOISE_VARIANCE = 0.04**2
+_VARIANCE_WEIGHT = 2.0
 """Weight of the variance of both colours against their squared difference."""
-_CLEAR = 0.12
+_PURE_TOLERANCE = 0.12
 """Share of the other colour that a pixel may have and still be pure."""
-_THIN = 3
-"""Half the width, in units of the reach, up to which a part of an object is a line."""
 
 
 def plain_matte(logits: np.ndarray, size: tuple[int, int]) -> np.ndarray:
     """Return the object's share of each pixel at some height and width, by its logits alone."""
-    return smoothstep(shrink(logits, (size[1], size[0])), -_SOFTNESS, _SOFTNESS)
+    return smoothstep(shrink(logits, (size[1], size[0])), -_OPAQUE_LOGIT, _OPAQUE_LOGIT)
 
 
-def fitted_matte(logits: np.ndarray, picture: np.ndarray) -> np.ndarray:
-    """Return the object's share of each pixel of a picture, which is ``uint8`` or in [0, 1] and of any size."""
-    height, width = picture.shape[:2]
+def fitted_matte(logits: np.ndarray, image: np.ndarray) -> np.ndarray:
+    """Return the object's share of each pixel of an image, which is ``uint8`` or in [0, 1] and of any size."""
+    height, width = image.shape[:2]
     matte = np.zeros((height, width), np.float32)
     logits = shrink(logits, (width, height))
-    box = bounds(logits > -_SOFTNESS)
+    box = bounds(logits > -_OPAQUE_LOGIT)
     if box is None:
         return matte
-    window = window_around(box, picture.shape)
-    reach = max(1.0, _REACH * (window.width * window.height) ** 0.5)
+    window = window_around(box, image.shape)
+    reach = max(1.0, _MAX_EDGE_SHIFT * (window.width * window.height) ** 0.5)
     margin = round(5 * reach)
     left, top = max(0, box.x - margin), max(0, box.y - margin)
     near = Box(left, top, box.right + margin - left, box.bottom + margin - top)
-    colours = cut(picture, near).astype(np.float32)
-    if picture.dtype == np.uint8:
+    colours = crop(image, near).astype(np.float32)
+    if image.dtype == np.uint8:
         colours /= 255
-    share = smoothstep(cut(logits, near), -_SOFTNESS, _SOFTNESS)
-    cut(matte, near)[:] = _narrowed(_unmixed(share, colours, reach), colours, reach)
+    alpha = smoothstep(crop(logits, near), -_OPAQUE_LOGIT, _OPAQUE_LOGIT)
+    crop(matte, near)[:] = _narrow_lines(_unmix_edge(alpha, colours, reach), colours, reach)
     return matte
 
 
-def _narrowed(share: np.ndarray, colours: np.ndarray, reach: float) -> np.ndarray:
-    """Take an even background out of an object that is mostly lines, which the network draws a pixel or two too wide."""
-    square = np.ones((2 * round(_THIN * reach) + 1,) * 2, np.uint8)
-    body = cv2.dilate(cv2.morphologyEx(share, cv2.MORPH_OPEN, square), square)
-    if 2 * (share * body).sum() >= share.sum():  # a pale leg beside a dark spot would be lost
-        return share
-    weights = (1 - cv2.dilate(share, np.ones((3, 3)))) ** 4 + np.float32(1e-6)
-    total = blur(weights, _THIN * reach)
-    outside = blur(colours * weights[..., None], _THIN * reach) / total[..., None]
+def _narrow_lines(alpha: np.ndarray, colours: np.ndarray, reach: float) -> np.ndarray:
+    """Remove an even background from an object that is mostly lines, which SAM draws a pixel or two too wide."""
+    square = np.ones((2 * round(_LINE_HALF_WIDTH * reach) + 1,) * 2, np.uint8)
+    body = cv2.dilate(cv2.morphologyEx(alpha, cv2.MORPH_OPEN, square), square)
+    if 2 * (alpha * body).sum() >= alpha.sum():  # a pale leg beside a dark spot would be lost
+        return alpha
+    weights = (1 - cv2.dilate(alpha, np.ones((3, 3)))) ** 4 + np.float32(1e-6)
+    total = blur(weights, _LINE_HALF_WIDTH * reach)
+    outside = blur(colours * weights[..., None], _LINE_HALF_WIDTH * reach) / total[..., None]
     distance = np.linalg.norm(colours - outside, axis=-1)
-    variance = blur(distance**2 * weights, _THIN * reach) / total
-    contrast = cv2.dilate(distance * share, square) ** 2 + np.float32(1e-8)
-    trust = smoothstep(contrast / (contrast + _NOISE + _UNEVEN * variance), 0.8, 0.95)
-    mix = ((distance / np.sqrt(contrast) - _CLEAR) / (1 - _CLEAR)).clip(0, 1)
-    return share * (1 - trust * (1 - body) * (1 - mix))
+    variance = blur(distance**2 * weights, _LINE_HALF_WIDTH * reach) / total
+    contrast = cv2.dilate(distance * alpha, square) ** 2 + np.float32(1e-8)
+    clarity = contrast / (contrast + _NOISE_VARIANCE + _VARIANCE_WEIGHT * variance)
+    trust = smoothstep(clarity, 0.8, 0.95)
+    mix = ((distance / np.sqrt(contrast) - _PURE_TOLERANCE) / (1 - _PURE_TOLERANCE)).clip(0, 1)
+    return alpha * (1 - trust * (1 - body) * (1 - mix))
 
 
-def _unmixed(share: np.ndarray, colours: np.ndarray, reach: float) -> np.ndarray:
-    """Correct shares within ``reach`` pixels of the outline."""
-    height, width = share.shape
+def _unmix_edge(alpha: np.ndarray, colours: np.ndarray, reach: float) -> np.ndarray:
+    """Correct an alpha in place, within ``reach`` pixels of the outline."""
+    height, width = alpha.shape
     size = max(1, round(width / reach)), max(1, round(height / reach))
-    coarse = shrink(share, size)
+    coarse = shrink(alpha, size)
     around = blur(coarse, 0.8)
     freedom = smoothstep(cv2.resize(around * (1 - around), (width, height)), 0.04, 0.18)
     rows, columns = np.nonzero(freedom)
@@ -95,9 +95,9 @@ def _unmixed(share: np.ndarray, colours: np.ndarray, reach: float) -> np.ndarray
     contrast = np.einsum("ij,ij->i", line, line) + np.float32(1e-8)
     mix = np.einsum("ij,ij->i", pixel, line) / contrast
     rest = pixel - mix.clip(0, 1)[:, None] * line
-    doubt = _NOISE + _UNEVEN * (inside_variance + outside_variance)
+    doubt = _NOISE_VARIANCE + _VARIANCE_WEIGHT * (inside_variance + outside_variance)
     doubt += 4 * np.einsum("ij,ij->i", rest, rest)
     trust = freedom[rows, columns] * smoothstep(contrast / (contrast + doubt), 0.4, 0.9)
-    mix = ((mix - _CLEAR) / (1 - 2 * _CLEAR)).clip(0, 1)
-    share[rows, columns] += trust * (mix - share[rows, columns])
-    return share
+    mix = ((mix - _PURE_TOLERANCE) / (1 - 2 * _PURE_TOLERANCE)).clip(0, 1)
+    alpha[rows, columns] += trust * (mix - alpha[rows, columns])
+    return alpha

@@ -1,12 +1,12 @@
-"""Follow one object through one shot.
+"""Follow one object through one shot, and keep its logits in the store, which is the cache on disk.
 
-A seeker finds it in keyframes, and the optical flow carries it to the frames between them. Where the masks carried from two
-keyframes disagree in the middle, that frame becomes a keyframe too.
+A *seeker* (SAM, or colour histograms) finds the object in keyframes, and the optical flow carries it to the frames between
+them. The span from one keyframe to the next is a *leap*. Where the masks carried from both ends of a leap disagree in the middle,
+that frame becomes a keyframe too. A *rival* is another object that looks like the followed one.
 """
 
 import hashlib
 import io
-import tempfile
 import zlib
 from collections.abc import Callable, Generator, Iterable, Sequence
 from contextlib import suppress
@@ -32,14 +32,14 @@ from soundini.scene.objects.edges import fitted_matte
 from soundini.scene.objects.ground_carrying import Leap
 from soundini.scene.objects.ground_seeking import GroundSeeker
 from soundini.scene.objects.logits import (
-    AGREED,
-    SURE,
+    MAX_LOGIT,
+    SAME_OBJECT_IOU,
+    FlowStep,
     Sighting,
-    Step,
+    count_unexplained,
     displacement,
     nowhere,
     overlap,
-    unexplained,
 )
 from soundini.scene.objects.prompts import Parse, Prompt
 from soundini.scene.objects.seeking import NetworkSeeker
@@ -52,34 +52,35 @@ if TYPE_CHECKING:
     from soundini.models.sam import Sam
 
 READ_SIDE = 960
-"""Most pixels of the longer side of the frames in which an object is followed."""
+"""Largest side in pixels of the frames in which an object is followed."""
 FOLLOWING_SECONDS = 0.3
-"""Usual processor time in which the network follows an object through a frame."""
+"""Usual processor time in which SAM follows an object through a frame."""
+METHOD_VERSION = 10
+"""Part of the key of stored mattes. Raise it when a change would give other mattes."""
 
-_METHOD = 10
-"""Part of the name of stored mattes. Raise it when a change would give other ones."""
-_LEAPS = (4, 8)
-"""Frames from one keyframe to the next: usually, and while the flow agrees with the seeker."""
-_FAR, _STRIDE = 60, 12
-"""Frames between a prompt and those that are needed from which the way is hurried over, and from one look to the next."""
-_AGREEMENT = 0.85
-"""Overlap of the masks that the flow carries from two keyframes to their middle, from which that needs no seeker."""
-_RECENT = 2
+_LEAP_FRAMES = 4
+_CALM_LEAP_FRAMES = 8
+"""Length of a leap while the flow agrees with the seeker."""
+_FAR_FRAMES = 60
+"""If a prompt is farther from the needed frames, the seeker gets there in strides, without the flow."""
+_STRIDE_FRAMES = 12
+_MIN_CARRIED_IOU = 0.85
+"""The middle of a leap needs no seeker if the masks that are carried there from both ends overlap so well."""
+_RECENT_MEMORIES = 2
 """Memories of keyframes that the seeker gets, beside that of the prompts."""
-_INERTIA = 0.5
-"""Weight of the frame before in a frame's logits, where the flow is trusted. It calms the edge."""
-_RIVAL_SHARE = 0.3
-"""Least share of a sighting that a separate piece has to have to be taken for another object."""
-_STEADY = 0.55
-"""Mean confidence in the flow of one frame from which a piece counts as having been there before."""
-_JUMP = 0.3
+_PREVIOUS_FRAME_WEIGHT = 0.5
+"""Weight of the previous frame in a frame's logits, where the flow is trusted. It steadies the edge."""
+_MIN_RIVAL_SHARE = 0.3
+"""Share of the seeker's mask that a separate piece needs to be taken for a rival."""
+_MIN_STEP_CONFIDENCE = 0.55
+"""Confidence in the flow, per frame, from which a piece counts as having been there before."""
+_MIN_JUMP_SHARE = 0.3
 """Share of an object that its mask must gain or lose in unchanged pixels to have jumped. In DAVIS it stays below 0.2."""
-_ELSEWHERE = 1 / 3
-"""Share of its size by which it must also have moved. A white dog that leaps before white ground changes few pixels too."""
-_TRAIL_STEP = 16
-"""Of the keyframes within so many frames, the trail of the last stays on disk."""
-_LEVELS = 255 / (2 * SURE)
-"""Stored levels for each unit of a logit."""
+_MIN_JUMP_DISTANCE = 1 / 3
+"""Fraction of its size by which it must also have moved. A white dog that leaps before white ground changes few pixels too."""
+_CHECKPOINT_FRAMES = 16
+"""One checkpoint stays on disk for every so many frames."""
+_LEVELS_PER_LOGIT = 255 / (2 * MAX_LOGIT)
 
 
 class NoObjectError(MaskError):
@@ -88,14 +89,14 @@ class NoObjectError(MaskError):
 
 @dataclass(frozen=True)
 class ObjectNetwork:
-    """The installed network. It is loaded when it is needed, which it is not for stored mattes."""
+    """The installed SAM. It is loaded at its first use, so stored mattes cost no loading."""
 
     weights: Path
     device: str = "auto"
 
     @cached_property
     def fingerprint(self) -> str:
-        """Name all that its mattes depend on. Devices round differently."""
+        """The hash of the weights, and the type of the device, since devices round differently."""
         device = self.device
         if device == "auto":
             from soundini.models.compute import pick_device
@@ -112,11 +113,11 @@ class ObjectNetwork:
 
 
 _IN_USE: WeakValueDictionary[tuple[Path, str], ObjectNetwork] = WeakValueDictionary()
-"""Whoever holds a network keeps it loaded for all."""
+"""Edits share a network for as long as any of them holds it."""
 
 
 def load_network(device: str = "auto") -> ObjectNetwork | None:
-    """Return None if the weights or the packages are missing.
+    """Return SAM without loading its weights yet, or None if the weights or the packages are missing.
 
     Objects are followed in threads beside the sampler. Torch aborts if two threads use Apple's GPU, so they take the CPU.
     """
@@ -144,19 +145,19 @@ class Followed:
 
     folder: Path
 
-    def matte(self, frame: int, picture: np.ndarray) -> np.ndarray:
+    def matte(self, frame: int, image: np.ndarray) -> np.ndarray:
         """Return the object's share of each pixel of a frame, which may have any size.
 
         Shape:
-            ``picture``: ``[H, W, 3]``, ``uint8`` or in [0, 1]; returns ``float32 [H, W]``.
+            ``image``: ``[H, W, 3]``, ``uint8`` or in [0, 1]; returns ``float32 [H, W]``.
         """
-        return fitted_matte(self.logits(frame), picture)
+        return fitted_matte(self.logits(frame), image)
 
     def logits(self, frame: int) -> np.ndarray:
         with suppress(OSError, cv2.error):
             data = np.fromfile(_file(self.folder, frame), np.uint8)
             if (levels := cv2.imdecode(data, cv2.IMREAD_GRAYSCALE)) is not None:
-                return levels.astype(np.float32) / _LEVELS - SURE
+                return levels.astype(np.float32) / _LEVELS_PER_LOGIT - MAX_LOGIT
         store.delete(self.folder)
         raise MaskError(
             "the stored mattes of an object were deleted or damaged; run the edit again"
@@ -170,15 +171,16 @@ class Followed:
         return sorted(int(file.stem) for file in self.folder.glob("[0-9]" * 6 + ".jump"))
 
     def stored(self) -> list[int]:
-        """Return the frames that it has been followed to."""
+        """Return the frames whose logits are stored."""
         return sorted(int(file.stem) for file in self.folder.glob("[0-9]" * 6 + ".png"))
 
     def seen(self) -> list[int]:
+        """Return the stored frames that show the object."""
         return [frame for frame in self.stored() if self.logits(frame).max() > 0]
 
 
 def follow(
-    pictures: Callable[[], Iterable[np.ndarray]],
+    images: Callable[[], Iterable[np.ndarray]],
     prompts: Sequence[Prompt],
     parse: Parser,
     network: ObjectNetwork | None,
@@ -191,32 +193,32 @@ def follow(
     """Follow an object forwards and backwards from the first prompt that adds, and yield the number of frames done.
 
     A prompt on another frame holds from there on, away from the first: a point corrects the object, and a box names it anew.
-    Results are stored as they come, so the same call later goes on where this one ended. So does one with a further
-    prompt, for the frames that it does not change.
+    Results are stored as they come, so the same call later resumes. A call with one further prompt reuses the frames that this
+    prompt does not change.
 
     Args:
-        pictures: decodes the frames of the shot, ``uint8 [H, W, 3]`` within :data:`READ_SIDE`. It is called once or twice.
+        images: decodes the frames of the shot, ``uint8 [H, W, 3]`` within :data:`READ_SIDE`. It is called once or twice.
         network: None to follow with the parser and colours, which is much coarser.
         begun: gets the mattes while they are still being stored.
-        ground: the parser's share of it in the frame of the prompt, if the network is to follow all of the ground.
+        ground: to follow the ground instead of an object, the parser's probability of it in the frame of the prompt.
         is_quick: see :class:`NetworkSeeker`.
-        needed: the frames beyond which it may stop, if not all. From a far prompt, the network hurries there in long strides.
+        needed: the frames beyond which following may stop. By default all are needed.
     """
     start = next((prompt.frame for prompt in prompts if prompt.adds), None)
     if start is None:
         raise MaskError("these points only take away; add a point or a box on the object")
-    method = _METHOD, parse.fingerprint, network and network.fingerprint
+    method = METHOD_VERSION, parse.fingerprint, network and network.fingerprint
     method += () if ground is None else (hashlib.sha256(ground.tobytes()).digest(),)
     method += ("quick",) * is_quick
-    hurries = bool(network and needed) and ground is None and _distance(start, needed) > _FAR
+    hurries = bool(network and needed and _distance(start, needed) > _FAR_FRAMES)
     method += (needed,) * hurries
-    digests = [
-        hashlib.sha256(repr((method, list(some))).encode()) for some in (prompts, prompts[:-1])
-    ]
+    # The second key is that of the same object before its last correction.
+    keys = (method, list(prompts)), (method, list(prompts[:-1]))
+    digests = [hashlib.sha256(repr(key).encode()) for key in keys]
     count = 0
-    for picture in pictures():
+    for image in images():
         for digest in digests:
-            digest.update(repr(picture.shape).encode() + picture.tobytes())
+            digest.update(repr(image.shape).encode() + image.tobytes())
         count += 1
         yield 0
     folder, uncorrected = (store.use(digest.hexdigest()[:32]) for digest in digests)
@@ -224,33 +226,30 @@ def follow(
     if (folder / "done").is_file() and len(followed.stored()) < count:
         store.delete(folder)
     if not folder.exists() and (corrected := prompts[-1].frame) != start:
-        _take_over(uncorrected, folder, start, corrected)
+        _copy_unchanged(uncorrected, folder, start, corrected)
     begun(followed)
     yield 0
     if not ((folder / "done").is_file() or (needed and all(map(followed.has, needed)))):
-        with tempfile.TemporaryFile() as file:
-            reel = Reel(file, ".jpg")
+        with Reel(".jpg") as reel:
             follower = (
                 _GroundFollower(reel, prompts, GroundSeeker(network.sam, ground), folder, parse)
                 if ground is not None and network
                 else _Follower(reel, prompts, seeker_of(network, parse, is_quick=is_quick), folder)
             )
-            yield from follower.both_ways(
-                pictures(), start, needed or range(count), hurries=hurries
-            )
+            yield from follower.run(images(), start, needed or range(count), hurries=hurries)
         store.trim(keep=folder)
     yield count
     return followed
 
 
-def _distance(frame: int, frames: range | None) -> int:
-    return max(0, frames[0] - frame, frame - frames[-1]) if frames else 0
+def _distance(frame: int, frames: range) -> int:
+    return max(0, frames[0] - frame, frame - frames[-1])
 
 
-def _take_over(before: Path, folder: Path, start: int, corrected: int) -> None:
-    """Copy the trails and the frames that a correction leaves as they are: all that were reached before its frame."""
+def _copy_unchanged(before: Path, folder: Path, start: int, corrected: int) -> None:
+    """Copy the checkpoints and frames that a correction does not change: all that were reached before its frame."""
     with suppress(OSError):
-        reached = {file: t.frame for file in before.glob("*.npz") if (t := _Trail.load(file))}
+        reached = {file: t.frame for file in before.glob("*.npz") if (t := _Progress.load(file))}
         kept = {file: n for file, n in reached.items() if (corrected - n) * (corrected - start) > 0}
         frames = range(min([start, *kept.values()]), max([start, *kept.values()]) + 1)
         jumps = [_file(before, n, "jump") for n in Followed(before).jumps() if n in frames]
@@ -260,16 +259,16 @@ def _take_over(before: Path, folder: Path, start: int, corrected: int) -> None:
 
 
 @dataclass
-class _Trail:
-    """How far an object has been followed in one direction, and all that is needed to go on."""
+class _Progress:
+    """How far an object has been followed in one direction, and all that is needed to resume. Saved, it is a checkpoint."""
 
     frame: int
     logits: np.ndarray
     rival: np.ndarray
     """The logits of another object that the seeker has mistaken for this one."""
     memories: list[np.ndarray]
-    """That of the last frame with prompts, and then those of keyframes, the latest first."""
-    leap: int
+    """The memory of the last frame with prompts, and then those of keyframes, the latest first."""
+    leap: int = _LEAP_FRAMES
 
     def save(self, path: Path) -> None:
         data = io.BytesIO()
@@ -281,7 +280,7 @@ class _Trail:
         write_whole(path, data.getvalue())
 
     @classmethod
-    def load(cls, path: Path) -> _Trail | None:
+    def load(cls, path: Path) -> _Progress | None:
         with suppress(OSError, ValueError, KeyError, EOFError, BadZipFile, zlib.error):
             saved = np.load(io.BytesIO(path.read_bytes()))
             frame, logits, rival, memories, leap = (saved[each.name] for each in fields(cls))
@@ -298,24 +297,24 @@ class _Follower:
         folder: Path,
     ) -> None:
         self._reel = reel
-        self._picture = lru_cache(max(_LEAPS) + 1)(reel.__getitem__)
+        self._image = lru_cache(_CALM_LEAP_FRAMES + 1)(reel.__getitem__)
         self._seeker = seeker
         self._folder = folder
         self._prompts = {p.frame: [q for q in prompts if q.frame == p.frame] for p in prompts}
-        self._steps: dict[tuple[int, int], Step] = {}
+        self._steps: dict[tuple[int, int], FlowStep] = {}
         """The flow between the frames of the present leap."""
-        self._marked: dict[int, np.ndarray] = {}
-        """The frames with prompts. In the reel's lossy copies, these might find something else than in a preview."""
+        self._prompted_images: dict[int, np.ndarray] = {}
+        """Lossless copies. In the reel's JPEG, a prompt might find another object than it did in a preview."""
 
-    def both_ways(
-        self, pictures: Iterable[np.ndarray], start: int, needed: range, *, hurries: bool
+    def run(
+        self, images: Iterable[np.ndarray], start: int, needed: range, *, hurries: bool
     ) -> Generator[int]:
-        for frame, picture in enumerate(pictures):
-            self._reel.append(picture)
+        for frame, image in enumerate(images):
+            self._reel.append(image)
             if frame in self._prompts:
-                self._marked[frame] = picture
+                self._prompted_images[frame] = image
             yield 0
-        first = self._seeker.pick(self._marked[start], self._prompts[start])
+        first = self._seeker.pick(self._prompted_images[start], self._prompts[start])
         if first.memory is None:
             raise NoObjectError(
                 "there is no object at {x:.2f},{y:.2f}; point at the middle of one, or draw a box around it",
@@ -325,102 +324,105 @@ class _Follower:
         store.make(self._folder)
         _write_logits(self._folder, start, first.logits)
         done = 1
-        for way, end, last in (
-            ("backwards", 0, needed[0]),
-            ("forwards", len(self._reel) - 1, needed[-1]),
-        ):
+        ends = ("backwards", 0, needed[0]), ("forwards", len(self._reel) - 1, needed[-1])
+        for way, end, last in ends:
             files = sorted(self._folder.glob(f"{way}-*.npz"), reverse=True)
-            trail = next(filter(None, map(_Trail.load, files)), None)
-            trail = trail or _Trail(
-                start,
-                first.logits,
-                nowhere(first.logits.shape),
-                [first.memory],
-                _LEAPS[0],
-            )
-            while (last - trail.frame) * (end - start) > 0:
-                yield done + abs(trail.frame - start)
-                ahead = trail.frame + _STRIDE * (1 if end > start else -1)
-                is_free = not any(abs(n - ahead) < _STRIDE for n in self._prompts)
-                if hurries and is_free and _distance(trail.frame, needed) > 2 * _STRIDE:
-                    self._stride(trail, ahead)
+            progress = next(filter(None, map(_Progress.load, files)), None)
+            no_rival = nowhere(first.logits.shape)
+            progress = progress or _Progress(start, first.logits, no_rival, [first.memory])
+            while (last - progress.frame) * (end - start) > 0:
+                yield done + abs(progress.frame - start)
+                ahead = progress.frame + _STRIDE_FRAMES * (1 if end > start else -1)
+                is_free = not any(abs(n - ahead) < _STRIDE_FRAMES for n in self._prompts)
+                if hurries and is_free and _distance(progress.frame, needed) > 2 * _STRIDE_FRAMES:
+                    self._stride(progress, ahead)
                 else:
-                    self._leap(trail, end, int((first.logits > 0).sum()))
-                trail.save(self._folder / f"{way}-{abs(trail.frame - start) // _TRAIL_STEP:06}.npz")
+                    self._leap(progress, end, int((first.logits > 0).sum()))
+                checkpoint = abs(progress.frame - start) // _CHECKPOINT_FRAMES
+                progress.save(self._folder / f"{way}-{checkpoint:06}.npz")
             done += abs(end - start)
         if len(needed) == len(self._reel):
             write_whole(self._folder / "done", b"")
 
-    def _stride(self, trail: _Trail, frame: int) -> None:
-        """Move a trail over frames that nobody needs."""
-        found = self._seeker.find(self._picture(frame), trail.logits, trail.memories, ())
-        trail.frame, trail.logits = frame, found.logits
-        trail.memories = _with_memory(found, trail.memories)
+    def _stride(self, progress: _Progress, frame: int) -> None:
+        """Jump to a frame, and skip those on the way."""
+        found = self._seeker.find(self._image(frame), progress.logits, progress.memories, ())
+        progress.frame, progress.logits = frame, found.logits
+        progress.memories = _with_memory(found, progress.memories)
         _write_logits(self._folder, frame, found.logits)
 
-    def _leap(self, trail: _Trail, end: int, area: int) -> None:
-        """Move a trail to its next keyframe, and store the frames on the way. The object was first seen in ``area`` pixels."""
+    def _leap(self, progress: _Progress, end: int, area: int) -> None:
+        """Go on to the next keyframe, and store the frames on the way. ``area`` is the object's first size in pixels."""
         self._steps.clear()
-        way = 1 if end > trail.frame else -1
-        frames = [trail.frame]
-        for frame in range(trail.frame + way, end + way, way)[: trail.leap]:
+        way = 1 if end > progress.frame else -1
+        frames = [progress.frame]
+        for frame in range(progress.frame + way, end + way, way)[: progress.leap]:
             if len(frames) > 1 and self._prompts.keys() & {frames[-1], frame}:
                 break  # a correction is a leap of its own, so that it does not leak backwards
             frames.append(frame)
-        forwards = list(carry(trail.logits, frames, self._move))
+        forwards = list(carry(progress.logits, frames, self._move))
         carried = forwards[-1].matte
         prompts = self._prompts.get(frames[-1], [])
-        picture = self._marked[frames[-1]] if prompts else self._picture(frames[-1])
+        image = self._prompted_images[frames[-1]] if prompts else self._image(frames[-1])
         if any(prompt.is_box for prompt in prompts):
-            last = self._seeker.pick(picture, prompts)
+            last = self._seeker.pick(image, prompts)
         else:
-            last = self._seeker.find(picture, carried, trail.memories, prompts)
+            last = self._seeker.find(image, carried, progress.memories, prompts)
         rival = nowhere(carried.shape)
         if not prompts:
-            last, rival = self._told_apart(last, carried, frames, trail.logits, trail.rival)
-        if last.logits.max() <= 0 and rival.max() <= 0 < trail.rival.max():
-            *_, (rival, _) = carry(trail.rival, frames, self._move)
-        between = self._between(trail, frames, forwards, last)
-        trail.rival = rival
+            last, rival = self._split_rival(last, carried, frames, progress.logits, progress.rival)
+        if last.logits.max() <= 0 and rival.max() <= 0 < progress.rival.max():
+            *_, (rival, _) = carry(progress.rival, frames, self._move)
+        between = self._between(progress, frames, forwards, last)
+        progress.rival = rival
         for frame, logits in zip(frames[1:], [*between, last.logits], strict=True):
             if frame not in self._prompts:
-                before, confidence = self._move(Carried(trail.logits), trail.frame, frame)
-                if overlap(before, logits) > AGREED:  # a mix of two different masks is speckled
-                    logits = logits + _INERTIA * confidence * (before - logits)
-                moved = unexplained(
-                    trail.logits, logits, self._picture(trail.frame), self._picture(frame)
-                )
-                is_unexplained = logits.max() > 0 and moved > _JUMP * max(area, (logits > 0).sum())
-                if is_unexplained and displacement(trail.logits, logits) > _ELSEWHERE:
+                logits = self._steady(progress, frame, logits)
+                if self._has_jumped(progress, frame, logits, area):
                     write_whole(_file(self._folder, frame, "jump"), b"")
-            trail.frame, trail.logits = frame, logits
+            progress.frame, progress.logits = frame, logits
             _write_logits(self._folder, frame, logits)
-        is_calm = last.memory is not None and overlap(carried, last.logits) > (1 + _AGREEMENT) / 2
-        trail.leap = _LEAPS[is_calm]
-        trail.memories = _with_memory(last, trail.memories, is_marked=bool(prompts))
+        is_calm = overlap(carried, last.logits) > (1 + _MIN_CARRIED_IOU) / 2
+        is_seen_well = last.memory is not None
+        progress.leap = _CALM_LEAP_FRAMES if is_calm and is_seen_well else _LEAP_FRAMES
+        progress.memories = _with_memory(last, progress.memories, is_marked=bool(prompts))
+
+    def _steady(self, progress: _Progress, frame: int, logits: np.ndarray) -> np.ndarray:
+        """Mix the previous frame's logits into those of a frame."""
+        before, confidence = self._move(Carried(progress.logits), progress.frame, frame)
+        if overlap(before, logits) <= SAME_OBJECT_IOU:  # a mix of two different masks is speckled
+            return logits
+        return logits + _PREVIOUS_FRAME_WEIGHT * confidence * (before - logits)
+
+    def _has_jumped(self, progress: _Progress, frame: int, logits: np.ndarray, area: int) -> bool:
+        here, there = self._image(progress.frame), self._image(frame)
+        changed = count_unexplained(progress.logits, logits, here, there)
+        if logits.max() <= 0 or changed <= _MIN_JUMP_SHARE * max(area, (logits > 0).sum()):
+            return False
+        return displacement(progress.logits, logits) > _MIN_JUMP_DISTANCE
 
     def _between(
-        self, trail: _Trail, frames: list[int], forwards: list[Carried], last: Sighting
+        self, progress: _Progress, frames: list[int], forwards: list[Carried], last: Sighting
     ) -> list[np.ndarray]:
         """Return the logits of the frames between two keyframes."""
-        found = {frames[0]: Sighting(trail.logits), frames[-1]: last}
+        found = {frames[0]: Sighting(progress.logits), frames[-1]: last}
 
         def find_keyframe(span: Sequence[int], guesses: Guesses) -> tuple[int, np.ndarray] | None:
             half = len(span) // 2
             earlier, later = (each.matte for each in guesses[half - 1])
-            if overlap(earlier, later) >= _AGREEMENT:
+            if overlap(earlier, later) >= _MIN_CARRIED_IOU:
                 return None
             guess = np.maximum(earlier, later)
-            memories = _with_memory(found[span[-1]], trail.memories)
-            middle = self._seeker.find(self._picture(span[half]), guess, memories, [])
+            memories = _with_memory(found[span[-1]], progress.memories)
+            middle = self._seeker.find(self._image(span[half]), guess, memories, [])
             first = found[span[0]].logits
-            middle, _ = self._told_apart(middle, guess, span[: half + 1], first, trail.rival)
+            middle, _ = self._split_rival(middle, guess, span[: half + 1], first, progress.rival)
             found[span[half]] = middle
             return half, middle.logits
 
         return list(propagate(forwards, last.logits, frames, self._move, find_keyframe))
 
-    def _told_apart(
+    def _split_rival(
         self,
         sighting: Sighting,
         guess: np.ndarray,
@@ -428,39 +430,38 @@ class _Follower:
         first: np.ndarray,
         known_rival: np.ndarray,
     ) -> tuple[Sighting, np.ndarray]:
-        """Split a sighting in the last of some frames into the object, and the logits of another that looks like it.
+        """Split a sighting in the last of some frames into the object and the logits of a rival.
 
-        A seeker jumps to such a rival when the object is hidden. But the rival was there in the first frame too, beside the
-        object, whose logits were ``first``.
+        A seeker jumps to a rival when the object is hidden. But the rival was in the first frame too, beside the object, whose
+        logits there are ``first``.
         """
         logits, rival = sighting.logits, nowhere(guess.shape)
-        for piece in pieces(logits > 0, _RIVAL_SHARE):
+        for piece in pieces(logits > 0, _MIN_RIVAL_SHARE):
             if guess[piece].max() > 0:
                 continue
-            alone = np.where(piece, logits, np.float32(-SURE))
-            *_, (before, confidence) = carry(alone, frames[::-1], self._move)
+            candidate = np.where(piece, logits, np.float32(-MAX_LOGIT))
+            *_, (before, confidence) = carry(candidate, frames[::-1], self._move)
             was = before > 0
-            if not was.any() or np.median(np.asarray(confidence)[was]) < _STEADY ** (
-                len(frames) - 1
-            ):
+            needed = _MIN_STEP_CONFIDENCE ** (len(frames) - 1)
+            if not was.any() or np.median(np.asarray(confidence)[was]) < needed:
                 continue
             if first[was].max() <= 0 and max(first.max(), known_rival[was].max()) > 0:
-                rival = np.maximum(rival, alone)
+                rival = np.maximum(rival, candidate)
         if rival.max() <= 0:
             return sighting, rival
         with_rim = cv2.dilate(rival, np.ones((9, 9), np.uint8)) > 0
-        return Sighting(np.where(with_rim, np.float32(-SURE), logits)), rival
+        return Sighting(np.where(with_rim, np.float32(-MAX_LOGIT), logits)), rival
 
     def _move(self, carried: Carried, here: int, there: int) -> Carried:
         step = self._steps.get((here, there))
         if step is None or not step.covers(carried.matte):
-            step = Step(carried.matte, self._picture(here), self._picture(there))
+            step = FlowStep(carried.matte, self._image(here), self._image(there))
             self._steps[here, there] = step
         return step(carried)
 
 
 class _GroundFollower(_Follower):
-    """Asks the seeker only when the ground has changed."""
+    """Follows the ground, in leaps that last until it has changed."""
 
     def __init__(
         self,
@@ -473,26 +474,24 @@ class _GroundFollower(_Follower):
         super().__init__(reel, prompts, seeker, folder)
         self._parse = parse
 
-    def _leap(self, trail: _Trail, end: int, area: int) -> None:
-        way = 1 if end > trail.frame else -1
-        frames, first = range(trail.frame, end + way, way), self._picture(trail.frame)
-        figures = total_share(self._parse(first), *FOREGROUND)
-        leap = Leap(map(self._picture, frames), trail.logits, figures)
-        last = self._seeker.find(
-            self._picture(frames[leap.length]), trail.logits, trail.memories, ()
-        )
-        for frame, logits in zip(
-            frames[1:], [*leap.between(last.logits), last.logits], strict=False
-        ):
+    def _leap(self, progress: _Progress, end: int, area: int) -> None:
+        way = 1 if end > progress.frame else -1
+        frames = range(progress.frame, end + way, way)
+        figures = total_share(self._parse(self._image(frames[0])), *FOREGROUND)
+        leap = Leap(map(self._image, frames), progress.logits, figures)
+        keyframe = frames[leap.length]
+        last = self._seeker.find(self._image(keyframe), progress.logits, progress.memories, ())
+        found = [*leap.between(last.logits), last.logits]
+        for frame, logits in zip(frames[1:], found, strict=False):
             _write_logits(self._folder, frame, logits)
-        trail.frame, trail.logits = frames[leap.length], last.logits
-        trail.memories = _with_memory(last, trail.memories)
+        progress.frame, progress.logits = keyframe, last.logits
+        progress.memories = _with_memory(last, progress.memories)
 
 
 def _with_memory(new: Sighting, old: list[np.ndarray], is_marked: bool = False) -> list[np.ndarray]:
     if new.memory is None:
         return old
-    return [new.memory] if is_marked else [old[0], new.memory, *old[1:_RECENT]]
+    return [new.memory] if is_marked else [old[0], new.memory, *old[1:_RECENT_MEMORIES]]
 
 
 def _file(folder: Path, frame: int, kind: str = "png") -> Path:
@@ -500,5 +499,5 @@ def _file(folder: Path, frame: int, kind: str = "png") -> Path:
 
 
 def _write_logits(folder: Path, frame: int, logits: np.ndarray) -> None:
-    levels = cv2.convertScaleAbs(logits, alpha=_LEVELS, beta=SURE * _LEVELS) * (logits.max() > 0)
+    levels = cv2.convertScaleAbs(logits, alpha=_LEVELS_PER_LOGIT, beta=255 / 2) * (logits.max() > 0)
     write_whole(_file(folder, frame), cv2.imencode(".png", levels)[1].tobytes())

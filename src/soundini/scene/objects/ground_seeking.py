@@ -1,7 +1,7 @@
-"""Let the network outline the ground that the parser has named.
+"""Let SAM outline the ground that the scene parser has found roughly.
 
-In one frame, points are prompted until segments cover the likely ground. Each segment is ground as a whole or not at all.
-Their union is then followed as one object, so that a thing does not come and go between frames.
+In one frame, SAM is prompted with points until its segments cover the likely ground. Each segment counts as ground as a whole
+or not at all. Their union is then followed as one object, so that an object on the ground does not flicker.
 """
 
 from collections.abc import Sequence
@@ -13,79 +13,77 @@ import numpy as np
 
 from soundini.base.pixels import smoothstep
 from soundini.base.resize import shrink
-from soundini.scene.figures import depths_in
-from soundini.scene.objects.logits import Sighting, nowhere, overlap, pasted, whole
+from soundini.scene.figures import distance_to_edge
+from soundini.scene.objects.logits import Sighting, nowhere, overlap, stretch
 from soundini.scene.objects.prompts import Prompt
-from soundini.scene.objects.seeking import MEMORABLE, surest_of
+from soundini.scene.objects.seeking import MIN_MEMORY_QUALITY, best_proposal
 
 if TYPE_CHECKING:
     from soundini.models.sam import Encoded, Proposal, Sam
 
-_MOST_POINTS = 24
-_THINNEST = 1.3
-"""Half the width of what still gets a point, in cells of the network's output."""
-_USABLE = 0.35
-"""Score from which a segment counts."""
-_SAME = 0.85
-"""Overlap from which two segments vote only once."""
-_NEAR = 11
-"""Side of the square around a segment of ground, in cells, within which what it leaves out is taken for a thing."""
+_MAX_POINTS = 24
+_MIN_HALF_WIDTH = 1.3
+"""A thinner area gets no point. In pixels of SAM's output."""
+_MIN_SCORE = 0.35
+_DUPLICATE_IOU = 0.85
+_SURROUNDINGS = np.ones((11, 11), np.uint8)
+"""Within this distance, in pixels of SAM's output, what a segment of ground leaves out counts as no ground."""
 
 
 class GroundSeeker:
-    """Finds the ground in whole frames. Only the frame of a prompt counts, and not its place.
+    """Finds the ground in whole frames. It has the methods of the other seekers, but ignores prompts and guesses.
 
     Args:
-        named: the parser's share of the ground in that frame.
+        parsed: the parser's probability of the ground in the frame that is given to :meth:`pick`.
     """
 
-    def __init__(self, sam: Sam, named: np.ndarray) -> None:
+    def __init__(self, sam: Sam, parsed: np.ndarray) -> None:
         self._sam = sam
-        self._named = named
+        self._parsed = parsed
 
-    def pick(self, picture: np.ndarray, prompts: Sequence[Prompt]) -> Sighting:
-        encoded = self._sam.encode(picture)
+    def pick(self, image: np.ndarray, prompts: Sequence[Prompt]) -> Sighting:
+        encoded = self._sam.encode(image)
         side = encoded.maps[0].shape[-1]
-        named = shrink(self._named, (side, side))
-        segments = self._segments(encoded, named)
-        voted = _vote(named, segments)
+        parsed = shrink(self._parsed, (side, side))
+        segments = self._segments(encoded, parsed)
+        voted = _vote(parsed, segments)
         if not segments or voted.max() <= 0.5:
-            return Sighting(nowhere(picture.shape))
+            return Sighting(nowhere(image.shape))
         nearest = max((each for each, _ in segments), key=lambda x: overlap(x.logits, voted - 0.5))
         memory = self._sam.remember(encoded, replace(nearest, logits=20 * voted - 10))
-        # Found again by its own memory, the mask has no seams, and is like those of the frames that follow.
-        return replace(self.find(picture, voted, [memory], ()), memory=memory)
+        # A second pass with this memory removes the seams between the segments.
+        return replace(self.find(image, voted, [memory], ()), memory=memory)
 
     def find(
         self,
-        picture: np.ndarray,
+        image: np.ndarray,
         guess: np.ndarray,
         memories: Sequence[np.ndarray],
         prompts: Sequence[Prompt],
     ) -> Sighting:
-        encoded = self._sam.encode(picture)
-        best = surest_of(self._sam.propose(encoded, (), memories))
-        memory = self._sam.remember(encoded, best) if best.quality > MEMORABLE else None
+        encoded = self._sam.encode(image)
+        best = best_proposal(self._sam.propose(encoded, (), memories))
+        memory = self._sam.remember(encoded, best) if best.quality > MIN_MEMORY_QUALITY else None
         # The network draws the ground a little too small, and doubts the border of its input.
         logits = np.pad(best.logits[2:-2, 2:-2], 2, "edge") + 0.5
-        return Sighting(pasted(logits, whole(picture.shape), picture.shape), memory)
+        return Sighting(stretch(logits, image.shape), memory)
 
-    def _segments(self, encoded: Encoded, named: np.ndarray) -> list[tuple[Proposal, float]]:
+    def _segments(self, encoded: Encoded, parsed: np.ndarray) -> list[tuple[Proposal, float]]:
         """Return segments that cover the likely ground and its border, each with a score, the best first."""
-        left = cv2.dilate((named > 0.25).view(np.uint8), np.ones((5, 5), np.uint8))
+        uncovered = cv2.dilate((parsed > 0.25).view(np.uint8), np.ones((5, 5), np.uint8))
         found = []
-        for _ in range(_MOST_POINTS):
-            depths = depths_in(left)
-            row, column = divmod(int(cv2.blur(depths, (3, 3)).argmax()), len(left))
-            if (depth := depths[row, column]) < _THINNEST:
+        for _ in range(_MAX_POINTS):
+            depths = distance_to_edge(uncovered)
+            row, column = divmod(int(cv2.blur(depths, (3, 3)).argmax()), len(uncovered))
+            if (depth := depths[row, column]) < _MIN_HALF_WIDTH:
                 break
-            point = (column + 0.5) / len(left), (row + 0.5) / len(left), 1
+            point = (column + 0.5) / len(uncovered), (row + 0.5) / len(uncovered), 1
             scored = [(each, _score(each)) for each in self._sam.propose(encoded, [point])]
-            if usable := [each for each in scored if each[1] > _USABLE]:
-                purest, _ = max(usable, key=lambda x: x[1] * (1 + _purity(named, x[0].logits)))
-                left[purest.logits > 0] = 0
+            if usable := [each for each in scored if each[1] > _MIN_SCORE]:
+                purest, _ = max(usable, key=lambda x: x[1] * (1 + _purity(parsed, x[0].logits)))
+                uncovered[purest.logits > 0] = 0
                 found += usable
-            cv2.circle(left, (column, row), int(max(3, 0.8 * depth)), 0, -1)
+            cv2.circle(uncovered, (column, row), int(max(3, 0.8 * depth)), 0, -1)
         return sorted(found, key=lambda each: -each[1])
 
 
@@ -94,28 +92,29 @@ def _score(segment: Proposal) -> float:
     return segment.quality * (segment.logits > 1).sum() / max(1, (segment.logits > -1).sum())
 
 
-def _purity(named: np.ndarray, logits: np.ndarray) -> float:
-    return abs(2 * float(named[logits > 0].mean()) - 1)
+def _purity(parsed: np.ndarray, logits: np.ndarray) -> float:
+    """Return 1 for a segment that is all ground or no ground to the parser, and 0 for an even mixture."""
+    return abs(2 * float(parsed[logits > 0].mean()) - 1)
 
 
-def _vote(named: np.ndarray, segments: Sequence[tuple[Proposal, float]]) -> np.ndarray:
-    """Return the probability of the ground, by the parser's mean in each segment. Where there is none, the parser's stays."""
-    sure = smoothstep(cv2.erode(named, np.ones((3, 3), np.uint8)), 0.85, 0.97)
-    weights = 0.02 + 0.05 * sure
-    votes, voters = weights * named, []
+def _vote(parsed: np.ndarray, segments: Sequence[tuple[Proposal, float]]) -> np.ndarray:
+    """Return the probability of the ground, by the parser's mean in each segment. Outside the segments, the parser decides."""
+    certain = smoothstep(cv2.erode(parsed, np.ones((3, 3), np.uint8)), 0.85, 0.97)
+    weights = 0.02 + 0.05 * certain
+    votes, voters = weights * parsed, []
     for segment, score in segments:
         logits = segment.logits
-        if any(overlap(logits, other) > _SAME for other in voters):
+        if any(overlap(logits, other) > _DUPLICATE_IOU for other in voters):
             continue
         voters.append(logits)
-        share = float(named[logits > 0].mean())
+        share = float(parsed[logits > 0].mean())
         alpha = smoothstep(logits + 0.5 * (share > 0.5), -1.5, 1.5)
-        weight = score**4 * (_purity(named, logits) + 0.1) ** 2
+        weight = score**4 * (_purity(parsed, logits) + 0.1) ** 2
         votes += weight * alpha * smoothstep(share, 0.4, 0.85)
         weights += weight * alpha
         if share > 0.7:
-            near = cv2.blur(cv2.dilate(alpha, np.ones((_NEAR, _NEAR), np.uint8)), (5, 5))
-            weights += 0.1 * weight * (1 - sure) * near * (1 - alpha)
+            near = cv2.blur(cv2.dilate(alpha, _SURROUNDINGS), (5, 5))
+            weights += 0.1 * weight * (1 - certain) * near * (1 - alpha)
     # One segment may hold both a rink and its boards.
-    near = cv2.dilate(named, np.ones((5, 5), np.uint8))
+    near = cv2.dilate(parsed, np.ones((5, 5), np.uint8))
     return smoothstep(votes / weights, 0.25, 0.75) * smoothstep(near, 0.2, 0.45)

@@ -1,4 +1,8 @@
-"""The logits of an object in a frame: their windows, and how the optical flow carries them."""
+"""Handle the logits of a followed object: crop them to a window, compare them, and carry them along the optical flow.
+
+The logits are ``float32 [H, W]`` at the size of the frame, and above 0 inside the object. A *window* is a box around the object.
+A *seeker* finds the object in a single frame, with SAM or by colours.
+"""
 
 from dataclasses import dataclass
 
@@ -11,34 +15,31 @@ from soundini.base.pixels import flow_ends, read
 from soundini.base.resize import shrink
 from soundini.scene.propagation import Carried
 
-SURE = 8.0
-"""Limit of the logits, in both directions."""
-
-SPECK = 0.03
+MAX_LOGIT = 8.0
+SPECK_SHARE = 0.03
 """Share of a mask below which a separate piece of it is noise."""
-AGREED = 0.6
-"""Overlap from which two masks are of the same object."""
+SAME_OBJECT_IOU = 0.6
 
-_MARGIN = 0.3
-"""Surroundings of an object in its window, on each side, as a fraction of its size."""
-_LEAST_WINDOW = 0.4
-"""Least side of a window, as a fraction of the frame's shorter side."""
+_WINDOW_MARGIN = 0.3
+"""Margin on each side of an object, as a fraction of its size."""
+_MIN_WINDOW_SIDE = 0.4
+"""Fraction of the frame's shorter side."""
 _FLOW_PIXELS = 160 * 160
 """Size at which the flow of a window is computed."""
-_SPREAD = (21, 21)
-"""Pixels at that size over which the object's own motion is averaged."""
-_MISMATCH = 14.0
-"""Difference of colour along the flow, in levels of 255, at which the confidence in it is 1 / e."""
-_LEAST_CONFIDENCE = 1e-3
-"""Below it, one mismatch is as bad as another, and distance in time decides between two keyframes."""
-_UNCHANGED = 0.4
-"""Difference of colour below which a pixel has not changed, in standard deviations of its picture."""
-_FASTEST = 2.5
-"""How far an object is sought that the flow has lost, in multiples of its size."""
-_SLIVER = 1.5
-"""Largest aspect ratio for template matching. The thin rest of a half-hidden object would match anywhere."""
-_CLEARER = 2.5
-"""Factor by which it must match better there than where it was."""
+_MOTION_BLUR_SIZE = (21, 21)
+"""Pixels at that size over which the object's motion is averaged."""
+_MISMATCH_LEVELS = 14.0
+"""Difference of colour along the flow, in levels of 255, at which the confidence in the flow is 1 / e."""
+_MIN_CONFIDENCE = 1e-3
+"""Below this, all mismatches are equally bad, and distance in time decides between two keyframes."""
+_UNCHANGED_DEVIATIONS = 0.4
+"""Difference of colour below which a pixel has not changed, in standard deviations of its frame."""
+_SEARCH_DISTANCE = 2.5
+"""How far a fast object is searched for, in multiples of its size."""
+_MAX_TEMPLATE_ASPECT = 1.5
+"""The thin rest of a half-hidden object would match anywhere."""
+_MIN_MATCH_RATIO = 2.5
+"""Factor by which the template must match better at its new position than at its old one."""
 
 
 @dataclass(frozen=True)
@@ -48,33 +49,39 @@ class Sighting:
     logits: np.ndarray
     """``float32 [H, W]``."""
     memory: np.ndarray | None = None
-    """What the seeker knows it by in other frames. None if it is not seen, or not seen well."""
+    """What the seeker recognises the object by in other frames. None if the object is not seen well."""
 
 
 def nowhere(shape: tuple[int, ...]) -> np.ndarray:
-    return np.full(shape[:2], -SURE, np.float32)
+    """Return the logits of an object that is not in the frame."""
+    return np.full(shape[:2], -MAX_LOGIT, np.float32)
 
 
-def whole(shape: tuple[int, ...]) -> Box:
+def full_box(shape: tuple[int, ...]) -> Box:
     return Box(0, 0, shape[1], shape[0])
 
 
 def window_around(box: Box, shape: tuple[int, ...]) -> Box:
-    """Return the part of a frame in which an object is looked at."""
-    least = max(1, round(_LEAST_WINDOW * min(shape[:2])))
-    return roi_box(box, (shape[0], shape[1]), pad=_MARGIN, min_size=least)
+    """Return the window in which an object is searched for, given its box."""
+    least = max(1, round(_MIN_WINDOW_SIDE * min(shape[:2])))
+    return roi_box(box, (shape[0], shape[1]), pad=_WINDOW_MARGIN, min_size=least)
 
 
-def cut(picture: np.ndarray, window: Box) -> np.ndarray:
-    return picture[window.y : window.bottom, window.x : window.right]
+def crop(image: np.ndarray, window: Box) -> np.ndarray:
+    return image[window.y : window.bottom, window.x : window.right]
 
 
-def pasted(logits: np.ndarray, window: Box, shape: tuple[int, ...]) -> np.ndarray:
+def paste_window(logits: np.ndarray, window: Box, shape: tuple[int, ...]) -> np.ndarray:
     """Stretch logits of any size over a window of a frame."""
     frame = nowhere(shape)
     stretched = cv2.resize(logits, (window.width, window.height), interpolation=cv2.INTER_CUBIC)
-    np.clip(stretched, -SURE, SURE, out=cut(frame, window))
+    np.clip(stretched, -MAX_LOGIT, MAX_LOGIT, out=crop(frame, window))
     return frame
+
+
+def stretch(logits: np.ndarray, shape: tuple[int, ...]) -> np.ndarray:
+    """Stretch logits of any size over a whole frame."""
+    return paste_window(logits, full_box(shape), shape)
 
 
 def connected(mask: np.ndarray, pixel: Box) -> np.ndarray:
@@ -83,17 +90,19 @@ def connected(mask: np.ndarray, pixel: Box) -> np.ndarray:
     return (areas == areas[pixel.y, pixel.x]) & mask
 
 
-def overlap(one: np.ndarray, other: np.ndarray) -> float:
+def overlap(first: np.ndarray, second: np.ndarray) -> float:
     """Return the intersection over the union of what is above 0; 1 if both are empty."""
-    union = np.count_nonzero((one > 0) | (other > 0))
-    return float(np.count_nonzero((one > 0) & (other > 0)) / union) if union else 1.0
+    union = np.count_nonzero((first > 0) | (second > 0))
+    return float(np.count_nonzero((first > 0) & (second > 0)) / union) if union else 1.0
 
 
-def unexplained(before: np.ndarray, after: np.ndarray, here: np.ndarray, there: np.ndarray) -> int:
-    """Count the pixels that a mask gains or loses although they keep their colour, which an object that moves would change."""
+def count_unexplained(
+    before: np.ndarray, after: np.ndarray, here: np.ndarray, there: np.ndarray
+) -> int:
+    """Count the pixels that a mask gains or loses although their colour stays the same. Real motion would change it."""
     changed = (before > 0) != (after > 0)
     difference = np.abs(here[changed].astype(np.int16) - there[changed]).max(-1)
-    return int((difference < _UNCHANGED * there[::4, ::4].std()).sum())
+    return int((difference < _UNCHANGED_DEVIATIONS * there[::4, ::4].std()).sum())
 
 
 def displacement(before: np.ndarray, after: np.ndarray) -> float:
@@ -104,83 +113,87 @@ def displacement(before: np.ndarray, after: np.ndarray) -> float:
     return float(np.linalg.norm(new.mean(0) - old.mean(0)) / max(len(old), len(new)) ** 0.5)
 
 
-class Step:
-    """The optical flow around an object from one frame to its neighbour."""
+class FlowStep:
+    """The optical flow around an object from one frame to its neighbour. Calling it warps logits along that flow."""
 
     def __init__(self, logits: np.ndarray, here: np.ndarray, there: np.ndarray) -> None:
-        box = bounds(logits) or whole(logits.shape)
-        landed = _landing(logits, box, here, there)
-        self._window = window = window_around(box.union(landed or box), logits.shape)
+        box = bounds(logits) or full_box(logits.shape)
+        matched = _match_template(logits, box, here, there)
+        self._window = window = window_around(box.union(matched or box), logits.shape)
         size = window.width, window.height
         scale = min(1.0, (_FLOW_PIXELS / (window.width * window.height)) ** 0.5)
         small = max(32, round(scale * size[0])), max(32, round(scale * size[1]))
-        here, there = shrink(cut(here, window), small), shrink(cut(there, window), small)
-        if landed:
-            back = np.multiply((box.x - landed.x, box.y - landed.y), small) / size
+        here, there = shrink(crop(here, window), small), shrink(crop(there, window), small)
+        if matched:
+            back = np.multiply((box.x - matched.x, box.y - matched.y), small) / size
             flow = np.full((*small[::-1], 2), back, np.float32)
         else:
-            flow = _flow(shrink(cut(logits, window), small), here, there)
-        self._confidence = cv2.resize(np.exp(-_difference(here, there, flow) / _MISMATCH), size)
+            flow = _flow(shrink(crop(logits, window), small), here, there)
+        error = _difference(here, there, flow)
+        self._confidence = cv2.resize(np.exp(-error / _MISMATCH_LEVELS), size)
         self._from = flow_ends(cv2.resize(flow * np.divide(size, small, dtype=np.float32), size))
 
     def covers(self, logits: np.ndarray) -> bool:
-        return np.count_nonzero(cut(logits, self._window) > 0) == np.count_nonzero(logits > 0)
+        """Return whether an object lies wholly within the window of this flow."""
+        return np.count_nonzero(crop(logits, self._window) > 0) == np.count_nonzero(logits > 0)
 
     def __call__(self, carried: Carried) -> Carried:
         """Move logits, and the confidence in them, which falls where the colours do not match."""
         window = self._window
         before = np.full_like(carried.matte, carried.confidence)
         logits, confidence = nowhere(before.shape), np.ones_like(before)
-        cut(logits, window)[:] = read(cut(carried.matte, window), *self._from)
-        moved = read(cut(before, window), *self._from) * self._confidence
-        cut(confidence, window)[:] = np.maximum(moved, _LEAST_CONFIDENCE)
+        crop(logits, window)[:] = read(crop(carried.matte, window), *self._from)
+        moved = read(crop(before, window), *self._from) * self._confidence
+        crop(confidence, window)[:] = np.maximum(moved, _MIN_CONFIDENCE)
         return Carried(logits, confidence)
 
 
 def _flow(logits: np.ndarray, here: np.ndarray, there: np.ndarray) -> np.ndarray:
     flow = estimate_flow(there, here)
     difference = _difference(here, there, flow)
-    # What the object uncovers has no true flow, and would take its logits. With the object's own motion it leaves no trail.
+    # Background that the object uncovers has no true flow, and would become a trail. It gets the object's motion instead.
     is_inside = read(logits, *flow_ends(flow)) > 0
-    weight = is_inside * np.exp(-difference / _MISMATCH) ** 2 + np.float32(1e-6)
-    own = cv2.blur(flow * weight[..., None], _SPREAD) / cv2.blur(weight, _SPREAD)[..., None]
-    return np.where(
-        (is_inside & (_difference(here, there, own) < difference))[..., None], own, flow
-    )
+    weight = is_inside * np.exp(-difference / _MISMATCH_LEVELS) ** 2 + np.float32(1e-6)
+    total = cv2.blur(weight, _MOTION_BLUR_SIZE)[..., None]
+    object_flow = cv2.blur(flow * weight[..., None], _MOTION_BLUR_SIZE) / total
+    is_better = is_inside & (_difference(here, there, object_flow) < difference)
+    return np.where(is_better[..., None], object_flow, flow)
 
 
-def _landing(logits: np.ndarray, box: Box, here: np.ndarray, there: np.ndarray) -> Box | None:
-    """Find the next box of an object that moves by over half its size, too far for the flow, by matching it as a template."""
+def _match_template(
+    logits: np.ndarray, box: Box, here: np.ndarray, there: np.ndarray
+) -> Box | None:
+    """Find the next box of an object that moves by over half its size, which is too far for the flow."""
     shorter, longer = sorted((box.width, box.height))
-    if shorter < 8 or longer > _SLIVER * shorter:
+    if shorter < 8 or longer > _MAX_TEMPLATE_ASPECT * shorter:
         return None
-    area = roi_box(box, (logits.shape[0], logits.shape[1]), pad=_FASTEST, min_size=1)
+    area = roi_box(box, (logits.shape[0], logits.shape[1]), pad=_SEARCH_DISTANCE, min_size=1)
     step = max(1, shorter // 12)
-    inside, template = (cut(each, box)[::step, ::step] for each in (logits > 0, here))
+    inside, template = (crop(each, box)[::step, ::step] for each in (logits > 0, here))
     if not inside.any():
         return None
 
-    def errors(picture: np.ndarray) -> np.ndarray:
-        searched = cut(picture, area)[::step, ::step]
+    def errors(image: np.ndarray) -> np.ndarray:
+        searched = crop(image, area)[::step, ::step]
         sums = cv2.matchTemplate(searched, template, cv2.TM_SQDIFF, mask=inside.astype(np.uint8))
         return sums / (3 * inside.sum())
 
     after = errors(there)
     rows, columns = step * np.indices(after.shape) + np.array([[[area.y]], [[area.x]]])
-    way = np.hypot((rows - box.y) / box.height, (columns - box.x) / box.width)
+    distance = np.hypot((rows - box.y) / box.height, (columns - box.x) / box.width)
     best = after.argmin()
-    if way.flat[best] < 0.5:
+    if distance.flat[best] < 0.5:
         return None
     # A look-alike would have matched around there before.
     around = cv2.erode(errors(here), np.ones((5, 5), np.uint8))
-    others = min(around.flat[best], after.flat[way.argmin()])
-    if others < _CLEARER * max(after.flat[best], _MISMATCH**2):
+    others = min(around.flat[best], after.flat[distance.argmin()])
+    if others < _MIN_MATCH_RATIO * max(after.flat[best], _MISMATCH_LEVELS**2):
         return None
     x, y = int(columns.flat[best]), int(rows.flat[best])
     return Box(x, y, min(box.width, area.right - x), min(box.height, area.bottom - y))
 
 
 def _difference(here: np.ndarray, there: np.ndarray, flow: np.ndarray) -> np.ndarray:
-    """Return how much the colour of each pixel of ``there`` differs from where a flow finds it in ``here``."""
+    """Return how much the colour of each pixel of ``there`` differs from its source in ``here``, by some flow."""
     difference = cv2.absdiff(read(here, *flow_ends(flow)), there)
     return cv2.blur(difference.astype(np.float32) @ np.full(3, 1 / 3, np.float32), (3, 3))

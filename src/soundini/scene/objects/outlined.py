@@ -1,4 +1,7 @@
-"""Mattes whose ground SAM has outlined, and followed through each shot."""
+"""Add SAM's outline of the ground to the mattes of each frame.
+
+SAM starts from the scene parser's ground in an early frame of each shot, and follows it from there.
+"""
 
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
@@ -8,22 +11,28 @@ import numpy as np
 
 from soundini.base.resize import fit_within
 from soundini.scene.figures import FigureTracker
-from soundini.scene.footage import Footage, FootageReader
-from soundini.scene.framing import Framing
+from soundini.scene.footage import FootageReader
 from soundini.scene.ground import GROUND
 from soundini.scene.mattes import Mattes, MatteSource
-from soundini.scene.objects.followed import FollowedMattes, follow_later, frame_of_ground
+from soundini.scene.objects.followed import SEARCHED_FRAMES, FollowedMattes
 from soundini.scene.objects.following import READ_SIDE, load_network
-from soundini.scene.objects.ground_carrying import SIDE
-from soundini.scene.objects.pending import PendingObject, following_ahead
+from soundini.scene.objects.ground_carrying import GROUND_LOGITS_SIDE
+from soundini.scene.objects.pending import (
+    FollowingMattes,
+    PendingObject,
+    follow_later,
+    following_ahead,
+)
 from soundini.scene.objects.prompts import Prompt
-from soundini.scene.parser import Parser
 from soundini.scene.parts import total_share
 from soundini.scene.shot import ShotFootage
 
+_MIN_GROUND_AREA = 0.03
+"""Fraction of a frame that the ground has to cover to be followed."""
+
 
 def outline_ground(reader: FootageReader, device: str) -> None:
-    """Give the footage of a reader the outline of its ground, if the network is installed. It is found when needed."""
+    """Give the footage of a reader the outline of its ground, if SAM is installed. The outline is found on demand."""
     footage = reader.read(READ_SIDE)
     mattes = footage.mattes
     if isinstance(mattes, OutlinedMattes) or (network := load_network(device)) is None:
@@ -32,60 +41,50 @@ def outline_ground(reader: FootageReader, device: str) -> None:
 
     @cache
     def ground_of(shot: ShotFootage) -> list[PendingObject]:
-        if shot.idle or (frame := frame_of_ground(shot, mattes)) is None:
+        if shot.idle or (frame := _first_frame_with_ground(shot, mattes)) is None:
             return []
         row = shot.first + frame
-        pictures = reader.scenes(READ_SIDE, range(row, row + 1))
-        (seen,) = unfollowed.follow(pictures, footage.frames[row])
-        named = total_share(seen.parts, *GROUND)
-        return [follow_later(reader, shot, [Prompt(frame, 0, 0, 1, 1)], network, named)]
+        images = reader.scenes(READ_SIDE, range(row, row + 1))
+        (seen,) = unfollowed.follow(images, footage.frames[row])
+        parsed = total_share(seen.parts, *GROUND)
+        return [follow_later(reader, shot, [Prompt(frame, 0, 0, 1, 1)], network, parsed)]
 
     reader.footage = replace(footage, mattes=OutlinedMattes(mattes, footage.in_pieces(), ground_of))
 
 
+def _first_frame_with_ground(shot: ShotFootage, mattes: MatteSource) -> int | None:
+    images = shot.sample_images(SEARCHED_FRAMES)
+    areas = {n: total_share(mattes.parts(image), *GROUND).mean() for n, image in images.items()}
+    largest = max(areas.values())
+    return next(n for n in areas if 2 * areas[n] > largest) if largest >= _MIN_GROUND_AREA else None
+
+
 @dataclass(frozen=True, eq=False)
-class OutlinedMattes:
-    """A :class:`~soundini.scene.mattes.MatteSource` that adds the logits of the ground to what another finds.
+class OutlinedMattes(FollowingMattes):
+    """Adds the logits of the ground to the mattes of another source."""
 
-    Args:
-        footage: in pieces, each of which has its own ground.
-    """
-
-    others: MatteSource
-    footage: Footage
     ground_of: Callable[[ShotFootage], list[PendingObject]]
 
-    @property
-    def parser(self) -> Parser:
-        return self.others.parser
-
-    def parts(self, picture: np.ndarray) -> np.ndarray:
-        return self.others.parts(picture)
-
-    def framing(self, shot: ShotFootage) -> Framing:
-        return self.others.framing(shot)
-
     def follow(
-        self, pictures: Iterable[np.ndarray], first: int = 0, tracker: FigureTracker | None = None
+        self, images: Iterable[np.ndarray], first: int = 0, tracker: FigureTracker | None = None
     ) -> Iterator[Mattes]:
-        footage, start = self.footage, first - self.footage.frames.start
-        shot = footage.shot_of(start)
-        with following_ahead(self.ground_of(shot), start - shot.first):
-            for row, mattes in enumerate(self.others.follow(pictures, first, tracker), start):
-                shot = footage.shot_of(row)
+        start = first - self.footage.frames.start
+        shot, frame = self.footage.locate(start)
+        with following_ahead(self.ground_of(shot), frame):
+            for row, mattes in enumerate(self.others.follow(images, first, tracker), start):
+                shot, frame = self.footage.locate(row)
                 for ground in self.ground_of(shot):
-                    logits = ground.logits(0 if footage.is_still else row - shot.first)
-                    logits = fit_within(shot.stage(row - shot.first).inside(logits), SIDE)
-                    mattes = replace(mattes, ground_logits=logits)
+                    logits = shot.stage(frame).inside(ground.logits(frame))
+                    mattes = replace(mattes, ground_logits=fit_within(logits, GROUND_LOGITS_SIDE))
                 yield mattes
 
 
 def pending_objects(mattes: MatteSource) -> list[PendingObject]:
-    """Return the grounds, figures and things that some mattes follow, in all shots."""
+    """Return the grounds, figures and things that a source of mattes follows, in all shots."""
     if isinstance(mattes, OutlinedMattes):
         grounds = (x for shot in mattes.footage.camera.shots for x in mattes.ground_of(shot))
         return [*pending_objects(mattes.others), *grounds]
     if isinstance(mattes, FollowedMattes):
-        casts = map(mattes.cast_of, mattes.footage.camera.shots)
-        return [each for cast in casts for each in cast.objects]
+        selections = map(mattes.selection_of, mattes.footage.camera.shots)
+        return [each for selection in selections for each in selection.objects]
     return []

@@ -1,25 +1,43 @@
-"""Follow objects only when their mattes are asked for, and go on in another thread while those are used."""
+"""Follow objects lazily: only when their mattes are asked for, and then ahead in another thread while these are used.
+
+:class:`FollowingMattes` is the base of the matte sources that do so for figures and for the ground. A *row* is the index of a
+frame in the footage, and ``frame`` is its index in its shot.
+"""
 
 from collections import deque
 from collections.abc import Callable, Generator, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from functools import partial
 from threading import Lock
 
 import numpy as np
 
-from soundini.scene.objects.following import Followed, NoObjectError, ObjectNetwork
+from soundini.scene.footage import Footage, FootageReader
+from soundini.scene.framing import Framing
+from soundini.scene.mattes import MatteSource
+from soundini.scene.objects.following import (
+    READ_SIDE,
+    Followed,
+    NoObjectError,
+    ObjectNetwork,
+    follow,
+)
 from soundini.scene.objects.logits import nowhere
+from soundini.scene.objects.prompts import Prompt
+from soundini.scene.parser import Parser
+from soundini.scene.shot import ShotFootage
 
-_PATIENCE = 0.05
-"""Seconds after which a thread that waits for its turn looks whether the other has stored its frame."""
+_POLL_SECONDS = 0.05
+"""A thread that waits for the lock checks so often whether the other thread has stored its frame."""
 
 Work = Callable[[Callable[[Followed], None]], Generator[int, None, Followed]]
 """Begins :func:`~soundini.scene.objects.following.follow`, given its argument ``begun``."""
 
 
 class PendingObject:
-    """An object that nobody has asked for. If the network finds none at its prompts, it is nowhere.
+    """An object that is followed on demand. If SAM finds nothing at its prompts, its logits are empty.
 
     Its mattes do not depend on which thread asks first.
     """
@@ -34,7 +52,7 @@ class PendingObject:
 
     @property
     def is_stored(self) -> bool:
-        """Whether nothing is left to follow. To tell that, its frames are read once."""
+        """Whether nothing is left to follow. Finding that out decodes the shot once."""
         self._advance(lambda: bool(self._begun))
         return self._has(0) and self._has(self.frames - 1)
 
@@ -50,7 +68,7 @@ class PendingObject:
 
     def _advance(self, is_there: Callable[[], bool]) -> None:
         while not is_there():
-            if not self._lock.acquire(timeout=_PATIENCE):
+            if not self._lock.acquire(timeout=_POLL_SECONDS):
                 continue
             try:
                 if not (is_there() or self._step()):
@@ -89,3 +107,43 @@ def following_ahead(objects: Sequence[PendingObject], first: int) -> Iterator[No
         yield
     finally:
         pool.shutdown(cancel_futures=True)
+
+
+def follow_later(
+    reader: FootageReader,
+    shot: ShotFootage,
+    prompts: Sequence[Prompt],
+    network: ObjectNetwork,
+    ground: np.ndarray | None = None,
+    *,
+    is_quick: bool = True,
+) -> PendingObject:
+    """Prepare to follow an object through a shot. For the last two arguments, see :func:`follow`."""
+    footage = reader.read(READ_SIDE)
+    rows = footage.rows_of(shot)
+    images, parser = partial(reader.scenes, READ_SIDE, rows), footage.mattes.parser
+    prompts = [replace(prompt, frame=min(prompt.frame, len(rows) - 1)) for prompt in prompts]
+    work = partial(follow, images, prompts, parser, network, ground=ground, is_quick=is_quick)
+    return PendingObject(work, network, len(rows))
+
+
+@dataclass(frozen=True, eq=False)
+class FollowingMattes:
+    """The base of a :class:`~soundini.scene.mattes.MatteSource` that adds followed objects to the mattes of another source.
+
+    Args:
+        footage: cut wherever an edit begins or ends. Each piece has its own objects.
+    """
+
+    others: MatteSource
+    footage: Footage
+
+    @property
+    def parser(self) -> Parser:
+        return self.others.parser
+
+    def parts(self, image: np.ndarray) -> np.ndarray:
+        return self.others.parts(image)
+
+    def framing(self, shot: ShotFootage) -> Framing:
+        return self.others.framing(shot)

@@ -1,4 +1,8 @@
-"""Find an object in single frames with the network, which looks at a window around it."""
+"""Find an object in single frames with SAM, which is shown only a window around the object.
+
+SAM answers a prompt with *proposals*: masks, each with the *quality* that SAM expects of it. From a proposal it makes a *memory*,
+by which it finds the object in other frames. A *figure* is a person, an animal or a vehicle that the scene parser sees.
+"""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -11,56 +15,60 @@ import numpy as np
 from soundini.base.boxes import Box, bounds, roi_box
 from soundini.scene.figures import pieces
 from soundini.scene.objects.logits import (
-    AGREED,
-    SPECK,
+    SAME_OBJECT_IOU,
+    SPECK_SHARE,
     Sighting,
     connected,
-    cut,
+    crop,
+    full_box,
     nowhere,
     overlap,
-    pasted,
-    whole,
+    paste_window,
+    stretch,
     window_around,
 )
-from soundini.scene.objects.prompts import SCENERY, Parse, Prompt, share_of
+from soundini.scene.objects.prompts import SCENERY, Parse, Prompt, box_of, share_of
 from soundini.scene.parts import FOREGROUND
 
 if TYPE_CHECKING:
     from soundini.models.sam import Encoded, Point, Proposal, Sam
 
-_CONVINCING = 0.8
-"""Quality from which a mask is surely of one object."""
-_ONE_OF_MANY = 0.65
-"""Quality from which a mask in the box of a crowd is of one figure."""
-_LOOSE = (0.25, 0.5)
+MIN_MEMORY_QUALITY = 0.5
+"""The memory of a worse mask would lead the next frames astray."""
+
+_CONVINCING_QUALITY = 0.8
+_CROWD_QUALITY = 0.65
+"""Quality from which a mask in the box of a crowd is a single figure."""
+_LOOSE_MARGINS = (0.25, 0.5)
 """Margins of the boxes that are tried around a piece of a figure, as fractions of its size."""
-_BACKDROP_BORDER = (0.33, 0.1)
-"""Share of the frame's border from which a mask is no object: usually, and where the parser sees sky, ground or water."""
-_DISTINCT, _IN_CORNER = 0.9, 0.25
-"""Quality from which a mask on the scenery may cover more of the border, as a boulder in a corner does, and how much."""
-_SMALL = 0.15
-"""Share of the frame that such a mask covers at most."""
-MEMORABLE = 0.5
-"""Quality from which a mask is remembered. A worse one would lead the next frames astray."""
-_WITHIN = 0.9
-"""Share of a figure from which it lies in a box."""
-_WORN = 0.7
-"""Share of a piece within a figure from which it belongs to it."""
-_HELD = 0.25
-"""Largest area of what a figure holds, relative to its own. A larger piece is of its neighbour."""
-_OF_FIGURE = 0.5
-"""Share of a mask that the parser must see as a figure for it to be one."""
-_QUICK_SIDE, _SMALL_WINDOW = 320, 1 / 2
-"""A smaller side of the network's input, and the largest share of the frame that a window then covers. At 256, dogs lose legs."""
-_CUT_OFF = 0.03
-"""Share of a window's side that an object has to touch to count as reaching beyond it."""
+_MAX_BORDER = 0.33
+"""Share of the frame's border that an object covers. A mask that covers more is a backdrop."""
+_MAX_SCENERY_BORDER = 0.1
+"""The same where the parser sees sky, ground or water."""
+_MAX_CORNER_BORDER = 0.25
+"""The same for a small and distinct mask there, such as a boulder in a corner."""
+_DISTINCT_QUALITY = 0.9
+_MAX_CORNER_AREA = 0.15
+_MIN_SHARE_IN_BOX = 0.9
+_MIN_WORN_SHARE = 0.7
+"""Share of a piece that lies within a figure if it is worn and not held."""
+_MAX_HELD_AREA = 0.25
+"""Relative to the figure. A larger piece belongs to its neighbour."""
+_MIN_FIGURE_SHARE = 0.5
+"""Share of a figure's mask that the parser must see as a figure."""
+_QUICK_SIDE = 320
+"""A smaller side of SAM's input, in pixels. At 256, dogs lose legs."""
+_MAX_QUICK_AREA = 1 / 2
+"""Largest window for that side, as a fraction of the frame."""
+_CUT_OFF_SHARE = 0.03
+"""An object that touches more of a window's side reaches beyond the window."""
 
 
 class NetworkSeeker:
-    """Finds an object near where it was.
+    """Finds an object by prompts, and then again near where it was.
 
     Args:
-        is_quick: whether a small object is followed at :data:`_QUICK_SIDE`. It is still picked at the full side.
+        is_quick: whether a small object is followed at :data:`_QUICK_SIDE`.
     """
 
     def __init__(self, sam: Sam, parse: Parse, *, is_quick: bool = False) -> None:
@@ -68,15 +76,15 @@ class NetworkSeeker:
         self._sam = sam
         self._parse = parse
 
-    def pick(self, picture: np.ndarray, prompts: Sequence[Prompt]) -> Sighting:
+    def pick(self, image: np.ndarray, prompts: Sequence[Prompt]) -> Sighting:
         """Find the object that the prompts of one frame name."""
-        shape = picture.shape
+        shape = image.shape
         boxes = [prompt.box(shape) for prompt in prompts if prompt.is_box]
         points = [prompt for prompt in prompts if not prompt.is_box]
         adding = [point.box(shape) for point in points if point.adds]
         if not boxes:
-            encoded = self._sam.encode(picture)
-            shares = self._parse(picture)
+            encoded = self._sam.encode(image)
+            shares = self._parse(image)
             boxes = [box for at in adding if (box := self._object_at(at, encoded, shares, shape))]
         if not boxes:
             return Sighting(nowhere(shape))
@@ -84,146 +92,146 @@ class NetworkSeeker:
         def look(box: Box) -> tuple[Box, Encoded, Proposal, list[Point]]:
             window = window_around(box, shape)
             share = window.width * window.height / (shape[0] * shape[1])
-            side = [_QUICK_SIDE] if self._is_quick and share < _SMALL_WINDOW else []
-            encoded = self._sam.encode(cut(picture, window), *side)
-            inside = [_clicked(point, window, shape) for point in points if point.adds]
-            (first,) = self._sam.propose(encoded, _corners(box, window) + inside)
-            # Found again by its own memory, the mask is as whole as in the frames that follow.
+            side = [_QUICK_SIDE] if self._is_quick and share < _MAX_QUICK_AREA else []
+            encoded = self._sam.encode(crop(image, window), *side)
+            inside = [_click_of(point, window, shape) for point in points if point.adds]
+            (first,) = self._sam.propose(encoded, box_corners(box, window) + inside)
+            # A second pass with the first mask's memory makes it as complete as the masks of later frames.
             again = self._sam.propose(encoded, memories=[self._sam.remember(encoded, first)])
             seen = [p for p in again if _is_seen(p) and _holds(p, *inside)]
-            return window, encoded, surest_of(seen or [first]), inside
+            return window, encoded, best_proposal(seen or [first]), inside
 
         box = reduce(Box.union, boxes + adding)
         window, encoded, best, inside = look(box)
         if adding and _is_cut_off(best, window, shape):  # the box has missed a head or a tail
-            found = bounds(pasted(best.logits, window, shape))
+            found = bounds(paste_window(best.logits, window, shape))
             window, encoded, best, inside = look(box.union(found or box))
-        if best.quality < MEMORABLE and not adding and (tight := self._figure_in(box, picture)):
-            return self.pick(picture, [tight, *points])
+        is_doubtful = best.quality < MIN_MEMORY_QUALITY and not adding
+        if is_doubtful and (tight := self._figure_in(box, image)):
+            return self.pick(image, [tight, *points])
         for point in points:
-            if point.adds and not _holds(best, _clicked(point, window, shape)):
-                best = self._corrected(best, encoded, point, window, shape)
+            if point.adds and not _holds(best, _click_of(point, window, shape)):
+                best = self._apply_point(best, encoded, point, window, shape)
         if not _holds(best, *inside):
             return Sighting(nowhere(shape))
         for point in points:
             if not point.adds:
-                best = self._corrected(best, encoded, point, window, shape)
+                best = self._apply_point(best, encoded, point, window, shape)
         if not _is_seen(best):
             return Sighting(nowhere(shape))
-        return Sighting(pasted(best.logits, window, shape), self._sam.remember(encoded, best))
+        return Sighting(paste_window(best.logits, window, shape), self._sam.remember(encoded, best))
 
     def find(
         self,
-        picture: np.ndarray,
+        image: np.ndarray,
         guess: np.ndarray,
         memories: Sequence[np.ndarray],
         prompts: Sequence[Prompt],
     ) -> Sighting:
-        """Find the object again, near the logits ``guess`` or else anywhere. A point where it is lost names it anew."""
-        shape = picture.shape
+        """Find the object again, near the logits ``guess`` or else anywhere. If it is lost, prompts name it anew."""
+        shape = image.shape
 
         def look(window: Box) -> tuple[Box, Encoded, Proposal]:
-            encoded = self._sam.encode(cut(picture, window), self._sam.side_of(memories[0]))
-            return window, encoded, surest_of(self._sam.propose(encoded, [], memories))
+            encoded = self._sam.encode(crop(image, window), self._sam.side_of(memories[0]))
+            return window, encoded, best_proposal(self._sam.propose(encoded, [], memories))
 
         expected = bounds(guess)
         if expected:
             expected = reduce(Box.union, [prompt.box(shape) for prompt in prompts], expected)
-        window, encoded, best = look(window_around(expected or whole(shape), shape))
-        if not _is_seen(best) and window != whole(shape):
-            window, encoded, best = look(whole(shape))
-        seen = bounds(pasted(best.logits, window, shape))
+        window, encoded, best = look(window_around(expected or full_box(shape), shape))
+        if not _is_seen(best) and window != full_box(shape):
+            window, encoded, best = look(full_box(shape))
+        seen = bounds(paste_window(best.logits, window, shape))
         if not _is_seen(best) or seen is None:
-            return self.pick(picture, prompts) if prompts else Sighting(nowhere(shape))
+            return self.pick(image, prompts) if prompts else Sighting(nowhere(shape))
         better = window_around(seen, shape)
         is_small = 3 * better.width * better.height < shape[0] * shape[1]
-        is_far = is_small and window == whole(shape) and not prompts
+        is_far = is_small and window == full_box(shape) and not prompts
         if is_far or _is_cut_off(best, window, shape):
             again = look(better if is_far else better.union(window))
             if _is_seen(again[2]):
                 window, encoded, best = again
         for point in prompts:
-            best = self._corrected(best, encoded, point, window, shape)
-        is_memorable = bool(prompts) or best.quality > MEMORABLE
+            best = self._apply_point(best, encoded, point, window, shape)
+        is_memorable = bool(prompts) or best.quality > MIN_MEMORY_QUALITY
         memory = self._sam.remember(encoded, best) if is_memorable else None
-        return Sighting(pasted(best.logits, window, shape), memory)
+        return Sighting(paste_window(best.logits, window, shape), memory)
 
-    def _figure_in(self, box: Box, picture: np.ndarray) -> Prompt | None:
-        """Return the box of the largest figure within a box that is far too large for it."""
-        height, width = picture.shape[:2]
-        figures = share_of(FOREGROUND, self._parse(picture), picture.shape) > 0.5
-        for figure in pieces(figures, SPECK):
-            if cut(figure, box).sum() > _WITHIN * figure.sum() and (own := bounds(figure)):
-                is_loose = 2 * own.width * own.height < box.width * box.height
-                tight = own.x / width, own.y / height, own.width / width, own.height / height
-                return Prompt(0, *tight) if is_loose else None
+    def _figure_in(self, box: Box, image: np.ndarray) -> Prompt | None:
+        """Return the box of the largest figure within a box, if that box is far too large for the figure."""
+        figures = share_of(FOREGROUND, self._parse(image), image.shape) > 0.5
+        for figure in pieces(figures, SPECK_SHARE):
+            if crop(figure, box).sum() > _MIN_SHARE_IN_BOX * figure.sum():
+                tight = box_of(figure)
+                is_loose = 2 * tight.width * tight.height < box.width * box.height
+                return Prompt.of_box(0, tight, image.shape) if is_loose else None
         return None
 
-    def _corrected(
-        self, mask: Proposal, picture: Encoded, point: Prompt, window: Box, shape: tuple[int, ...]
+    def _apply_point(
+        self, mask: Proposal, encoded: Encoded, point: Prompt, window: Box, shape: tuple[int, ...]
     ) -> Proposal:
-        """Add the object at a point to a mask, or take the part there away. Beside memories, the network would hardly heed it."""
-        clicked = _clicked(point, window, shape)
-        proposals = self._sam.propose(picture, [clicked])
+        """Add the object at a point to a mask, or remove the part there. Given memories too, SAM would ignore the point."""
+        clicked = _click_of(point, window, shape)
+        proposals = self._sam.propose(encoded, [clicked])
         if point.adds:
             proposals = [p for p in proposals if _holds(p, clicked)] or proposals
-            return replace(mask, logits=np.maximum(mask.logits, surest_of(proposals).logits))
-        parts = [part for part in proposals if overlap(part.logits, mask.logits) < AGREED]
-        with_rim = cv2.dilate(surest_of(parts or proposals).logits, np.ones((3, 3), np.uint8))
+            return replace(mask, logits=np.maximum(mask.logits, best_proposal(proposals).logits))
+        parts = [part for part in proposals if overlap(part.logits, mask.logits) < SAME_OBJECT_IOU]
+        with_rim = cv2.dilate(best_proposal(parts or proposals).logits, np.ones((3, 3), np.uint8))
         return replace(mask, logits=np.minimum(mask.logits, -with_rim))
 
     def _object_at(
-        self, point: Box, picture: Encoded, shares: np.ndarray, shape: tuple[int, ...]
+        self, point: Box, encoded: Encoded, shares: np.ndarray, shape: tuple[int, ...]
     ) -> Box | None:
-        """Return the box of the whole object at a pixel. The mask that the network is surest of is often a shirt or a door."""
-        frame = whole(shape)
+        """Return the box of the whole object at a pixel. SAM's best mask there is often only a shirt or a door."""
+        frame = full_box(shape)
         clicked = [_point(point.x, point.y, 1, frame)]
-        proposals = self._sam.propose(picture, clicked)
+        proposals = self._sam.propose(encoded, clicked)
         parsed = connected(share_of(FOREGROUND, shares, shape) > 0.5, point)
         if not (around := bounds(parsed)):
             is_scenery = bool(share_of(SCENERY, shares, shape)[point.y, point.x] > 0.5)
-            return _largest_box(_likely(proposals, is_scenery), shape)
+            return _largest_box(_likely_objects(proposals, is_scenery), shape)
 
         def boxed(box: Box) -> Proposal:
-            return self._sam.propose(picture, _corners(box, frame) + clicked)[0]
+            return self._sam.propose(encoded, box_corners(box, frame) + clicked)[0]
 
         def is_figure(proposal: Proposal) -> bool:
-            """In a box around a crowd, the network may see the floor."""
-            mask = pasted(proposal.logits, frame, shape) > 0
-            return bool(parsed[mask].sum() > _OF_FIGURE * mask.sum())
+            # In a box around a crowd, SAM may choose the floor.
+            mask = stretch(proposal.logits, shape) > 0
+            return bool(parsed[mask].sum() > _MIN_FIGURE_SHARE * mask.sum())
 
-        (unclicked,) = self._sam.propose(picture, _corners(around, frame))
-        if is_figure(unclicked) and _is_held(surest_of(proposals), unclicked):
-            return _largest_box([surest_of(proposals)], shape)
+        (unclicked,) = self._sam.propose(encoded, box_corners(around, frame))
+        if is_figure(unclicked) and _is_held(best_proposal(proposals), unclicked):
+            return _largest_box([best_proposal(proposals)], shape)
         figure = boxed(around)
-        is_same = overlap(pasted(figure.logits, frame, shape), parsed) > AGREED
-        is_sure = figure.quality > (MEMORABLE if is_same else _ONE_OF_MANY)
+        is_same = overlap(stretch(figure.logits, shape), parsed) > SAME_OBJECT_IOU
+        is_sure = figure.quality > (MIN_MEMORY_QUALITY if is_same else _CROWD_QUALITY)
         if is_sure and is_figure(figure) and _holds(figure, *clicked):
             return _largest_box([figure], shape)
         # The parser sees a crowd. A loose box around a piece of one figure gets more of it.
         piece = _largest_box(proposals, shape) or point
-        loose, looser = (
-            boxed(roi_box(piece, (shape[0], shape[1]), pad=pad, min_size=1)) for pad in _LOOSE
-        )
-        return _largest_box([looser if looser.quality > _CONVINCING else loose], shape)
+        boxes = (roi_box(piece, (shape[0], shape[1]), pad=x, min_size=1) for x in _LOOSE_MARGINS)
+        loose, looser = map(boxed, boxes)
+        return _largest_box([looser if looser.quality > _CONVINCING_QUALITY else loose], shape)
 
 
 def _is_held(piece: Proposal, figure: Proposal) -> bool:
     """Check whether a small piece lies outside the network's mask of a figure, as a held cup does and a shirt does not."""
     inside = figure.logits[piece.logits > 0] > 0
-    is_apart = inside.sum() / _WORN < inside.size < _HELD * (figure.logits > 0).sum()
-    return is_apart and min(piece.quality, figure.quality) > _CONVINCING
+    is_small = inside.size < _MAX_HELD_AREA * (figure.logits > 0).sum()
+    is_apart = is_small and inside.sum() / _MIN_WORN_SHARE < inside.size
+    return is_apart and min(piece.quality, figure.quality) > _CONVINCING_QUALITY
 
 
-def _likely(proposals: list[Proposal], is_scenery: bool) -> list[Proposal]:
-    """Return the likely ones of the masks at a point; none if it is on a backdrop, such as the sky or a road."""
-    surest = surest_of(proposals)
-    border = _BACKDROP_BORDER[is_scenery]
-    if surest.quality > _DISTINCT and (surest.logits > 0).mean() < _SMALL:
-        border = max(border, _IN_CORNER)
-    if _at_border(surest) > border or (is_scenery and surest.quality < _CONVINCING):
+def _likely_objects(proposals: list[Proposal], is_scenery: bool) -> list[Proposal]:
+    """Return the masks at a point that may be objects. There are none on a backdrop, such as the sky or a road."""
+    best = best_proposal(proposals)
+    border = _MAX_SCENERY_BORDER if is_scenery else _MAX_BORDER
+    if best.quality > _DISTINCT_QUALITY and (best.logits > 0).mean() < _MAX_CORNER_AREA:
+        border = max(border, _MAX_CORNER_BORDER)
+    if _at_border(best) > border or (is_scenery and best.quality < _CONVINCING_QUALITY):
         return []
-    return [p for p in proposals if _at_border(p) <= border and 2 * p.quality >= surest.quality]
+    return [p for p in proposals if _at_border(p) <= border and 2 * p.quality >= best.quality]
 
 
 def _largest_box(proposals: list[Proposal], shape: tuple[int, ...]) -> Box | None:
@@ -231,23 +239,23 @@ def _largest_box(proposals: list[Proposal], shape: tuple[int, ...]) -> Box | Non
     if not proposals:
         return None
     largest = max(proposals, key=lambda proposal: np.count_nonzero(proposal.logits > 0))
-    mask = pasted(largest.logits, whole(shape), shape) > 0
-    return bounds(np.any(pieces(mask, SPECK) or [mask], 0))
+    mask = stretch(largest.logits, shape) > 0
+    return bounds(np.any(pieces(mask, SPECK_SHARE) or [mask], 0))
 
 
 def _at_border(proposal: Proposal) -> float:
-    """Return the share of the picture's border that a mask covers."""
+    """Return the share of the image's border that a mask covers."""
     mask = proposal.logits > 0
     return float(np.mean([mask[1], mask[-2], mask[:, 1], mask[:, -2]]))
 
 
-def surest_of(proposals: list[Proposal]) -> Proposal:
+def best_proposal(proposals: list[Proposal]) -> Proposal:
     return max(proposals, key=lambda proposal: proposal.quality)
 
 
 def _holds(proposal: Proposal, *points: Point) -> bool:
     shape = proposal.logits.shape
-    return all(cut(proposal.logits, Prompt(0, x, y).box(shape)).max() > 0 for x, y, _ in points)
+    return all(crop(proposal.logits, Prompt(0, x, y).box(shape)).max() > 0 for x, y, _ in points)
 
 
 def _is_seen(proposal: Proposal) -> bool:
@@ -259,14 +267,14 @@ def _is_cut_off(proposal: Proposal, window: Box, shape: tuple[int, ...]) -> bool
     mask = proposal.logits > 0
     edges = mask[:, 0], mask[:, -1], mask[0], mask[-1]
     sides = zip(edges, window.inner_edges((shape[0], shape[1])), strict=True)
-    return any(is_inner and side.mean() > _CUT_OFF for side, is_inner in sides)
+    return any(is_inner and side.mean() > _CUT_OFF_SHARE for side, is_inner in sides)
 
 
-def _corners(box: Box, window: Box) -> list[Point]:
+def box_corners(box: Box, window: Box) -> list[Point]:
     return [_point(box.x, box.y, 2, window), _point(box.right, box.bottom, 3, window)]
 
 
-def _clicked(point: Prompt, window: Box, shape: tuple[int, ...]) -> Point:
+def _click_of(point: Prompt, window: Box, shape: tuple[int, ...]) -> Point:
     pixel = point.box(shape)
     return _point(pixel.x, pixel.y, 1, window)
 

@@ -41,7 +41,6 @@ _PHOTO_SUFFIXES = {".jpg", ".jpeg"}
 _MAX_DIGITS = 9
 """Digits of a frame number at most."""
 _TIME_ROUNDING_SECONDS = 0.002
-
 _MAX_RUNS = 8
 """Runs of frames that a message names at most."""
 

@@ -72,9 +72,9 @@ def find_board(
         for window, sole in _around_feet(image, parse):
             close_up = shrink(crop(image, window), (_WIDTH, _HEIGHT))
             wheels = _wheels(share_of(GROUND, parse(close_up), close_up.shape) < 0.5, sole)
-            edges = window.edges_in(image.shape)
             if not wheels:
                 continue
+            edges = window.edges_in(image.shape)
             for board, score in _propose_boards(wheels, sole, close_up, network.sam):
                 if score > best[0]:
                     best = score, [each.out_of(edges) for each in prompts_of(board, frame)]
@@ -88,11 +88,7 @@ def _around_feet(image: np.ndarray, parse: Parse) -> Iterator[tuple[Box, Box]]:
         box = bounds(figure)
         if box is None or box.height < _MIN_RIDER_HEIGHT * height or box.bottom >= height - 1:
             continue
-        wide = min(
-            round(_SHOWN_WIDTH * box.height),
-            width,
-            height * _WIDTH // _HEIGHT,
-        )
+        wide = min(round(_SHOWN_WIDTH * box.height), width, height * _WIDTH // _HEIGHT)
         high = wide * _HEIGHT // _WIDTH
         column = np.nonzero(figure[box.bottom - box.height // 10 - 1 :])[1].mean()
         corner = np.clip(

@@ -1,4 +1,4 @@
-"""Compute the mattes of ``--mattes fine``: the large parser (DINOv2) parses keyframes, and figures are parsed again in crops.
+"""Compute fine mattes: the large parser (DINOv2) parses keyframes, and figures are parsed again in crops.
 
 A figure is a person, an animal or a vehicle. A ``front`` is the probability of all figures together at each place.
 """

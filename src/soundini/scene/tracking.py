@@ -1,4 +1,4 @@
-"""Carry a user's masks from a few keyframes through a video along the optical flow, for ``--track``."""
+"""Carry a user's masks from a few keyframes through a video along the optical flow, for ``region.track``."""
 
 import tempfile
 from collections.abc import Callable, Collection, Iterable, Iterator

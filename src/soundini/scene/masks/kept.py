@@ -1,4 +1,4 @@
-"""Hold the matte of something that the user keeps in front of an edit, with ``--keep``."""
+"""Hold the matte of something that the user keeps in front of an edit."""
 
 from dataclasses import dataclass
 from typing import Literal

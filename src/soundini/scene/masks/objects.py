@@ -1,6 +1,6 @@
 """Parse the *marks* by which a user names an object, which are points and boxes, and follow the object through its shots.
 
-This serves ``--object`` and the options that keep or add an object. A *row* is the index of a frame in the footage.
+The object may be edited, kept or added. A *row* is the index of a frame in the footage.
 """
 
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence

@@ -1,4 +1,4 @@
-"""Make masks of the parts of a scene that a user names, such as ``--region sky``.
+"""Make masks of the parts of a scene that a user names, such as ``sky``.
 
 The parts are the classes of the scene parser. The *figures* among them are people, animals and vehicles.
 """

@@ -83,6 +83,13 @@ def _model_for(config: Any, side: int) -> Sam2VideoModel:
         return Sam2VideoModel(config)
 
 
+def _prefers_bfloat16(device: torch.device) -> bool:
+    """Return whether SAM is faster in bfloat16. On Intel's processors without AMX, float32 takes a third less time."""
+    cpu = getattr(torch.cpu, "get_capabilities", dict)()  # not in every supported torch
+    is_intel_without_amx = "Intel" in cpu.get("cpu_name", "") and not cpu.get("amx_bf16")
+    return multiplies_bfloat16(device) and not (device.type == "cpu" and is_intel_without_amx)
+
+
 class Sam:
     def __init__(self, model: Sam2VideoModel, device: str = "auto") -> None:
         self._device = pick_device(device)
@@ -101,7 +108,7 @@ class Sam:
                 file=weights,
             ) from None
         chosen = pick_device(device)
-        is_rounded = chosen.type == "cpu" and multiplies_bfloat16(chosen)
+        is_rounded = chosen.type == "cpu" and _prefers_bfloat16(chosen)
         with fitting_library(), no_init_weights():
             # In bfloat16, torch's fused attention for CPUs takes twice as long as plain products.
             model = empty_model("eager" if is_rounded else None)
@@ -223,7 +230,7 @@ class Sam:
     @contextmanager
     def _running(self) -> Iterator[None]:
         """Set the arithmetic, whatever a caller's autocast is. The mattes are stored for later edits."""
-        half = torch.bfloat16 if multiplies_bfloat16(self._device) else None
+        half = torch.bfloat16 if _prefers_bfloat16(self._device) else None
         arithmetic = torch.autocast(self._device.type, half, enabled=half is not None)
         with fitting_library(), torch.inference_mode(), arithmetic:
             yield

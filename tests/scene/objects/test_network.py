@@ -69,7 +69,7 @@ def model(network):
 
 @pytest.fixture
 def sam(network, model, monkeypatch):
-    monkeypatch.setattr(network, "multiplies_bfloat16", lambda _: False)
+    monkeypatch.setattr(network, "_prefers_bfloat16", lambda _: False)
     return network.Sam(model, "cpu")
 
 
@@ -111,8 +111,26 @@ def test_bfloat16_gives_nearly_the_same_masks(network, sam, make_film, monkeypat
         return sam.propose(encoded, [], [memory, memory])[0].logits
 
     exact = logits()
-    monkeypatch.setattr(network, "multiplies_bfloat16", lambda _: True)
+    monkeypatch.setattr(network, "_prefers_bfloat16", lambda _: True)
     assert 0 < np.abs(logits() - exact).mean() < 0.05 * np.abs(exact).mean()
+
+
+@pytest.mark.parametrize(
+    ("name", "has_amx", "device", "is_preferred"),
+    [
+        ("Intel Xeon", False, "cpu", False),
+        ("Intel Xeon", True, "cpu", True),
+        ("AMD EPYC", False, "cpu", True),
+        ("Intel Xeon", False, "cuda", True),
+    ],
+)
+def test_bfloat16_is_used_only_where_it_is_faster(
+    network, monkeypatch, name, has_amx, device, is_preferred
+):
+    found = {"cpu_name": name, "amx_bf16": has_amx}
+    monkeypatch.setattr(torch.cpu, "get_capabilities", lambda: found, raising=False)
+    monkeypatch.setattr(network, "multiplies_bfloat16", lambda _: True)
+    assert network._prefers_bfloat16(torch.device(device)) == is_preferred
 
 
 @pytest.mark.long
@@ -295,7 +313,7 @@ def test_a_picture_is_encoded_once_for_all_that_is_followed_in_it(sam, make_film
 def test_the_published_network_finds_the_same_with_rounded_weights(network, make_film, monkeypatch):
     film, masks = make_film(count=2, scale=3), []
     for is_rounded in (False, True):
-        monkeypatch.setattr(network, "multiplies_bfloat16", lambda _, so=is_rounded: so)
+        monkeypatch.setattr(network, "_prefers_bfloat16", lambda _, so=is_rounded: so)
         sam = network.Sam.load(FETCHED.weights, "cpu")
         first, second = (sam.encode(film.picture(n), 128) for n in range(2))
         memory = sam.remember(first, best_proposal(sam.propose(first, [(*film.centre(0), 1)])))

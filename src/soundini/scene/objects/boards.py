@@ -18,7 +18,7 @@ from soundini.scene.figures import pieces
 from soundini.scene.footage import FootageReader
 from soundini.scene.ground import GROUND
 from soundini.scene.mattes import MatteSource
-from soundini.scene.objects.following import READ_SIDE, ObjectNetwork
+from soundini.scene.objects.following import METHOD_VERSION, READ_SIDE, ObjectNetwork
 from soundini.scene.objects.logits import crop, stretch
 from soundini.scene.objects.prompts import Parse, Prompt, prompts_of, share_of
 from soundini.scene.shot import ShotFootage, spread_evenly
@@ -50,7 +50,7 @@ def board_of(
     """Return prompts for the board in a shot, if there is one. The answer is kept in the store."""
     footage = reader.read(READ_SIDE)
     rows = footage.rows_of(shot)
-    key = "board", footage.frames[rows.start], len(rows), type(mattes).__name__
+    key = "board", METHOD_VERSION, footage.frames[rows.start], len(rows), type(mattes).__name__
     stored = footage.video and StoredClip(footage.video, network.fingerprint)
     if stored and (found := stored.load(key)):
         return [Prompt(*each) for each in found[1]]

@@ -55,7 +55,7 @@ READ_SIDE = 960
 """Largest side in pixels of the frames in which an object is followed."""
 FOLLOWING_SECONDS = 0.3
 """Usual processor time in which SAM follows an object through a frame."""
-METHOD_VERSION = 10
+METHOD_VERSION = 11
 """Part of the key of stored mattes. Raise it when a change would give other mattes."""
 
 _LEAP_FRAMES = 4

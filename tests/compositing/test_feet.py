@@ -12,7 +12,7 @@ from soundini.kit.mirror import SPACING, mirror_image
 from soundini.kit.scene import Scene
 from soundini.kit.water import Basin, covered
 from soundini.rendering.compositing.feet import Feet
-from soundini.rendering.compositing.sprites import _in_front
+from soundini.rendering.compositing.sprites import _occlusion_with_leeway
 from soundini.rendering.placement.sites import Site
 from soundini.scene.figures import THING, Figure
 from soundini.scene.framing import Framing
@@ -77,9 +77,9 @@ def test_a_post_hides_a_fire_only_if_it_stands_in_front_of_it(depth, hides):
     layers, post = yard(POST).layers, np.zeros(SIZE, np.float32)
     post[POST] = 1
     layers = replace(layers, figures=(Figure(-1, post, 200 / SIZE[0], THING),))
-    at = SimpleNamespace(hiding=lambda site: layers.hiding(site.depth * SIZE[0]))
+    at = SimpleNamespace(occlusion_at=lambda site: layers.hiding(site.depth * SIZE[0]))
     site = replace(Site(0.14, depth, 0.2, 0.3, 1), depth=depth)
-    assert _in_front(at, site, 0.2)[POST].mean() == pytest.approx(hides, abs=0.05)
+    assert _occlusion_with_leeway(at, site, 0.2)[POST].mean() == pytest.approx(hides, abs=0.05)
 
 
 def test_a_post_is_mirrored_from_its_own_foot():

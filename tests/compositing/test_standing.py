@@ -3,7 +3,12 @@
 import numpy as np
 import pytest
 
-from soundini.rendering.compositing.standing import Stander, dry_alpha, mirror_images, shade_of
+from soundini.rendering.compositing.standing import (
+    StandingFigure,
+    dry_alpha,
+    reflections_of,
+    shadows_of,
+)
 from soundini.scene.figures import Figure
 
 SIZE = 200, 160
@@ -14,7 +19,7 @@ def stander(*boxes, foot):
     alpha = np.zeros(SIZE, np.float32)
     for box in boxes:
         alpha[box] = 1
-    return [Stander.of(Figure(1, alpha, foot / SIZE[0]), SIZE)]
+    return [StandingFigure.of(Figure(1, alpha, foot / SIZE[0]), SIZE)]
 
 
 def test_both_feet_of_a_stride_wade_and_a_raised_hand_does_not():
@@ -29,9 +34,9 @@ def test_a_jump_leaves_the_water_and_its_shadow_stays_on_the_ground():
     stands, jumps = (stander(figure, foot=foot) for foot in (100, 140))
     assert dry_alpha(stands, DEEP)[92:].max() == 0
     assert dry_alpha(jumps, DEEP)[figure].min() == 1
-    assert shade_of(stands, 0, SIZE)[101:104, 70:90].min() > 0.3
-    assert shade_of(jumps, 0, SIZE)[:130].max() < 0.01
-    assert shade_of(jumps, 0, SIZE)[140:].max() > 0.3
+    assert shadows_of(stands, 0, SIZE)[101:104, 70:90].min() > 0.3
+    assert shadows_of(jumps, 0, SIZE)[:130].max() < 0.01
+    assert shadows_of(jumps, 0, SIZE)[140:].max() > 0.3
 
 
 def test_a_body_that_the_frame_cuts_off_does_not_wade():
@@ -42,8 +47,8 @@ def test_a_body_that_the_frame_cuts_off_does_not_wade():
 def test_water_shows_the_legs_nearest_and_fades_the_head():
     picture = np.zeros((*SIZE, 3), np.float32)
     picture[:60, :, 0] = picture[60:, :, 2] = 1
-    standers = stander(np.s_[20:100, 70:90], foot=100)
-    image, alpha = mirror_images(standers, picture, 0, np.zeros(SIZE, np.float32))
+    standing = stander(np.s_[20:100, 70:90], foot=100)
+    image, alpha = reflections_of(standing, picture, 0, np.zeros(SIZE, np.float32))
     assert image[110, 80] == pytest.approx((0, 0, 1), abs=0.01)
     assert image[160, 80] == pytest.approx((1, 0, 0), abs=0.01)
     assert alpha[110, 80] > 2 * alpha[160, 80] > 0

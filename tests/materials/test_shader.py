@@ -8,7 +8,7 @@ import pytest
 
 import media_factory as make
 from soundini.rendering.materials.body import GRID, Body, Follower, outlines_thing
-from soundini.rendering.materials.coat import coated, lit, ripple
+from soundini.rendering.materials.coat import add_glow, lay_materials, ripple_slope
 from soundini.rendering.materials.finishes import FINISHES
 from soundini.rendering.materials.shader import Material, shade
 from soundini.rendering.materials.texture import Texture
@@ -46,7 +46,7 @@ def shaded(body, finish, latent=LATENT, **how):
 
 
 def painted(body, finish, share=1.0, **how):
-    return coated(body, [(shaded(body, finish, **how), share)])[0] / 255
+    return lay_materials(body, [(shaded(body, finish, **how), share)])[0] / 255
 
 
 @pytest.mark.long
@@ -69,8 +69,8 @@ def test_grain_is_averaged_out_but_a_real_change_is_not():
     grain = np.random.default_rng(0).integers(0, 9, (4, 120, 160, 1), np.uint8)
     follower = Follower()
     pictures = [*(frame + grain), frame // 3]
-    steadied = [follower(Seen(x), x, mask).own for x in pictures]
-    alone = [body_of(x, mask)[0].own for x in pictures[2:]]
+    steadied = [follower(Seen(x), x, mask).log_light for x in pictures]
+    alone = [body_of(x, mask)[0].log_light for x in pictures[2:]]
     assert np.abs(steadied[3] - steadied[2]).mean() < 0.6 * np.abs(alone[1] - alone[0]).mean()
     np.testing.assert_allclose(steadied[-1], alone[-1], atol=0.01)
 
@@ -107,7 +107,7 @@ def test_the_eyes_of_an_animal_are_spared_and_its_plain_coat_is_not():
     for eye in ((42, 56), (56, 56)):
         cv2.circle(frame, eye, 3, (20, 20, 20), -1)
     pose = Follower()(seen_as("animal", frame), frame, mask)
-    places = pose.square.places(len(pose.face))
+    places = pose.square.positions(len(pose.face))
     eyes, coat = (pose.face[np.abs(places - at).max(-1) < 8] for at in ((49, 56), (110, 60)))
     assert eyes.min() > 0.9
     assert coat.max() < 0.1
@@ -123,7 +123,7 @@ def test_colourless_water_is_bluer_than_glass(body):
 @pytest.mark.parametrize("finish", FINISHES)
 def test_a_finish_changes_only_the_thing(body, finish):
     change = np.abs(painted(body, finish) - body.source / 255).mean(2)
-    inside = body.scattered(body.allowed[None])[..., 0] > 0
+    inside = body.to_image(body.allowed[None])[..., 0] > 0
     assert change[inside].mean() > 0.05
     assert not change[~inside].any()
     assert shaded(body, finish).colours.dtype == np.float32
@@ -142,7 +142,7 @@ def test_a_dull_ball_is_round_under_a_harsh_pattern(finish):
     harsh = 4 * LATENT
     harsh[:, 63, 64] = 0  # its mean colour
     light = shaded(ball, finish, harsh).colours.mean(0).ravel()
-    towards_lamp = -ball.place.sum(0).ravel()
+    towards_lamp = -ball.position.sum(0).ravel()
     assert np.corrcoef(light, towards_lamp)[0, 1] > 0.7
 
 
@@ -184,23 +184,23 @@ def test_a_material_rises_from_the_foot_and_ends_without_a_jump(body):
 
 
 def test_a_hit_runs_outwards_and_is_over(body):
-    radius = np.hypot(*body.place).ravel()
-    early, late = (radius[np.hypot(*ripple(body, age)).argmax()] for age in (0.05, 0.2))
+    radius = np.hypot(*body.position).ravel()
+    early, late = (radius[np.hypot(*ripple_slope(body, age)).argmax()] for age in (0.05, 0.2))
     assert late > 2 * early
-    assert ripple(body, 1.0) is None
+    assert ripple_slope(body, 1.0) is None
 
 
 def test_lava_warms_the_ground_at_its_foot_most():
     frame, mask, _ = scene()
     frame[mask == 0] = 100
     pose, body = body_of(frame, mask)
-    _, emitted = coated(body, [(shaded(body, "molten"), 1)])
-    light, matte = body.scattered(emitted), body.scattered(body.matte[None])
-    shining = lit(frame, light, matte, pose, 1.0).astype(int)
+    _, emitted = lay_materials(body, [(shaded(body, "molten"), 1)])
+    light, matte = body.to_image(emitted), body.to_image(body.matte[None])
+    shining = add_glow(frame, light, matte, pose, 1.0).astype(int)
     warmth = shining[..., 0] - shining[..., 2]
     assert warmth[84, 70] > warmth[36, 70] > warmth[2, 2]
     assert warmth[84, 70] > 20
-    np.testing.assert_array_equal(lit(frame, 0 * light, matte, pose, 0.0), frame)
+    np.testing.assert_array_equal(add_glow(frame, 0 * light, matte, pose, 0.0), frame)
 
 
 @pytest.mark.parametrize("part", [np.s_[5, 5], np.s_[0], np.s_[:], np.s_[::40, ::40]])

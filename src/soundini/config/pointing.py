@@ -1,6 +1,7 @@
-"""Parse where and when the user wants an effect: its place, its time in the film, and the times of its hits.
+"""Parse the settings that say where and when the user wants an effect: ``effect.place``, ``sound.during`` and ``sound.times``.
 
-Every parser raises a ``ValueError`` with one sentence if it cannot read the text.
+Every parser raises a ``ValueError`` with one sentence if it cannot read the text. The functions ``..._as_text`` let Python
+callers give these settings as tuples and lists.
 """
 
 import math
@@ -17,12 +18,13 @@ from soundini.config.written import parse_moment, parse_time
 from soundini.errors import Message
 
 DETECTED = "auto"
+"""The value of ``sound.times`` that takes the onsets which are heard."""
 AT_TIMES = "times"
-"""Places a sound at each of the times of the hits."""
-NO_TIMES = "none"
+"""The value of ``sound.at`` that plays the sound at each of ``sound.times``."""
+_NO_TIMES = "none"
 SAME_TIME = 0.0006
-"""Seconds by which the start of a frame is missed when it is written in milliseconds."""
-_OF_SUBTITLES = re.compile(r"(\d:\d\d:\d\d),(\d{3})(?=\s*(?:[,;\u2013-]|$))")
+"""Seconds within which two times are equal. A frame's start is missed by so much when it is written in milliseconds."""
+_SUBTITLE_TIME = re.compile(r"(\d:\d\d:\d\d),(\d{3})(?=\s*(?:[,;\u2013-]|$))")
 """A time as subtitle files write it, whose comma is decimal: 00:00:01,500."""
 
 
@@ -31,7 +33,7 @@ class Point:
     """A point in fractions of the frame's width and height, from its upper left corner.
 
     Args:
-        moment: the frame or the second of the video at which it was pointed at; None for the beginning of each shot.
+        moment: the frame (``int``) or the second (``Fraction``) in which the point lies; None for the start of each shot.
     """
 
     x: float
@@ -39,10 +41,10 @@ class Point:
     moment: Fraction | int | None = None
 
     def frame_in(self, frames: range, edges: Sequence[float | Fraction]) -> int:
-        """Return which of some frames shows the moment, counted from 0. It is -1 before them, and their number after them.
+        """Return the index of the frame that shows the moment. It is -1 before the frames, and their number after them.
 
         Args:
-            edges: second at which each begins, and the end of the last.
+            edges: the second at which each frame begins, and then the end of the last.
         """
         if isinstance(self.moment, Fraction):
             return bisect_right(edges, float(self.moment) + SAME_TIME) - 1
@@ -51,10 +53,10 @@ class Point:
 
 def parse_place(text: str) -> tuple[Point, ...]:
     """Parse ``0.3,0.8``, ``0.3,0.8@2s``, or several of them joined by semicolons."""
-    return tuple(_point(item) for item in text.split(";") if item.strip())
+    return tuple(_parse_point(item) for item in text.split(";") if item.strip())
 
 
-def _point(text: str) -> Point:
+def _parse_point(text: str) -> Point:
     numbers, at, moment = text.partition("@")
     try:
         x, y = map(parse_number, numbers.split(","))
@@ -71,10 +73,10 @@ def _point(text: str) -> Point:
 
 def parse_times(text: str) -> tuple[float, ...] | None:
     """Parse ``1.5,3s,1:10`` to rising seconds. ``auto`` gives None, and ``none`` or an empty text no times."""
-    word = _OF_SUBTITLES.sub(r"\1.\2", text).strip().lower()
+    word = _SUBTITLE_TIME.sub(r"\1.\2", text).strip().lower()
     if word == DETECTED:
         return None
-    items = [] if word == NO_TIMES else filter(str.strip, word.split(","))
+    items = [] if word == _NO_TIMES else filter(str.strip, word.split(","))
     try:
         return tuple(sorted({float(parse_time(item.strip())) for item in items}))
     except ValueError:
@@ -85,22 +87,22 @@ def parse_times(text: str) -> tuple[float, ...] | None:
 
 def doubtful_comma(times: str) -> str | None:
     """Return two neighbours in a list of times that look like one with a decimal comma: ``0:01,3``, ``1,5s`` or ``1,05``."""
-    if "." in times or _OF_SUBTITLES.search(times):
+    if "." in times or _SUBTITLE_TIME.search(times):
         return None
     for whole, fraction in pairwise(times.split(",")):
         joined = f"{whole},{fraction}".strip()
-        is_odd = ", " in times or re.match(r"0\d", fraction)
+        is_suspicious = ", " in times or re.match(r"0\d", fraction)
         is_time = whole[-1:].isdigit() and parse_seconds(joined) is not None
-        if is_time or (is_odd and re.fullmatch(r"\d+,\d+", joined)):
+        if is_time or (is_suspicious and re.fullmatch(r"\d+,\d+", joined)):
             return joined
     return None
 
 
 def parse_during(text: str) -> tuple[tuple[float, float], ...]:
     """Parse ``0s-3s,1:10-1:20,90-`` to rising spans of seconds. Those that overlap are joined, and an open end is infinite."""
-    text = _OF_SUBTITLES.sub(r"\1.\2", text)
+    text = _SUBTITLE_TIME.sub(r"\1.\2", text)
     spans: list[tuple[float, float]] = []
-    for begin, end in sorted(map(_span, filter(str.strip, re.split("[,;]", text)))):
+    for begin, end in sorted(map(_parse_span, filter(str.strip, re.split("[,;]", text)))):
         if spans and begin <= spans[-1][1]:
             spans[-1] = spans[-1][0], max(end, spans[-1][1])
         else:
@@ -108,7 +110,7 @@ def parse_during(text: str) -> tuple[tuple[float, float], ...]:
     return tuple(spans)
 
 
-def _span(text: str) -> tuple[float, float]:
+def _parse_span(text: str) -> tuple[float, float]:
     with suppress(ValueError):
         first, last = map(str.strip, re.split("[-\u2013]", text))
         begin, end = float(parse_time(first or "0")), float(parse_time(last)) if last else math.inf
@@ -123,15 +125,15 @@ def _span(text: str) -> tuple[float, float]:
 
 def during_as_text(during: object) -> object:
     """Write ``(begin, end)``, or several of them, as text."""
-    if (items := _items(during)) is None:
+    if (items := _as_list(during)) is None:
         return "" if during is None else during
     spans = [items] if items and all(isinstance(each, int | float) for each in items) else items
-    return ",".join("-".join(map(str, _items(each) or [each])) for each in spans)
+    return ",".join("-".join(map(str, _as_list(each) or [each])) for each in spans)
 
 
 def place_as_text(place: object) -> object:
     """Write ``(x, y)`` or ``(x, y, moment)`` as text. The moment is a frame as an ``int``, and seconds as a ``float``."""
-    if (items := _items(place)) is None:
+    if (items := _as_list(place)) is None:
         return "" if place is None else place
     moments = (f"{each}s" if isinstance(each, float) else str(each) for each in items[2:])
     return "@".join([",".join(map(str, items[:2])), *moments])
@@ -139,10 +141,10 @@ def place_as_text(place: object) -> object:
 
 def times_as_text(times: object) -> object:
     """Write a list of seconds as text. None stands for the detected times."""
-    if (items := _items(times)) is None:
+    if (items := _as_list(times)) is None:
         return DETECTED if times is None else times
-    return ",".join(map(str, items)) or NO_TIMES
+    return ",".join(map(str, items)) or _NO_TIMES
 
 
-def _items(value: object) -> list[object] | None:
+def _as_list(value: object) -> list[object] | None:
     return list(value) if isinstance(value, Iterable) and not isinstance(value, str) else None

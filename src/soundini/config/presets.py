@@ -1,4 +1,7 @@
-"""Load presets, recipe files and overrides."""
+"""Make recipes from presets, from files of settings and from ``name=value`` assignments.
+
+A *recipe* holds all settings of an edit. A *preset* is a JSON file in ``presets/`` with changes to their defaults.
+"""
 
 import json
 from collections.abc import Iterable, Mapping
@@ -20,17 +23,17 @@ from soundini.config.section import (
 from soundini.errors import ConfigError
 
 PIPELINE = "pipeline"
-"""The preset of the paper's method with our aids, which a plain edit gets."""
+"""The preset of the paper's method with our added heuristics, the aids. A plain edit gets it."""
 PAPER = "paper"
-"""The preset of the same loop without them."""
+"""The preset of the paper's method without the aids."""
 _FAST_PACKS = ("embedded", "materials", "debug")
+_FOLDER = resources.files("soundini.config") / "presets"
 
 
 @cache
 def preset_names() -> list[str]:
     """List the names of all presets."""
-    folder = resources.files("soundini.config") / "presets"
-    return sorted(entry.name.removesuffix(".json") for entry in folder.iterdir())
+    return sorted(entry.name.removesuffix(".json") for entry in _FOLDER.iterdir())
 
 
 @cache
@@ -46,7 +49,7 @@ def load_preset(name: str) -> Recipe:
 def recipe_from(settings: Any) -> Recipe:
     """Make a recipe from nested settings, over those of the preset that they name."""
     if not isinstance(settings, Mapping):
-        return settings_from(settings, Recipe)  # which says what is wrong
+        return settings_from(settings, Recipe)  # raises an error that says what is wrong
     name, names = settings.get("preset", "fast"), preset_names()
     if name not in names:
         raise ConfigError(
@@ -76,22 +79,21 @@ def parse_assignments(assignments: Iterable[str]) -> dict[str, Any]:
 
 
 def preset_of(models: str | None) -> str:
-    """Return the preset that a pack takes if none is named."""
+    """Return the preset that a pack of models takes if the user names none."""
     if models is None or models in _FAST_PACKS:
         return "fast"
     return models if models in preset_names() and models != "paper-small" else PIPELINE
 
 
 def _preset_settings(name: str) -> dict[str, Any]:
-    """Read the settings of a preset and of its ``base``."""
-    entry = resources.files("soundini.config") / "presets" / f"{name}.json"
-    settings = json.loads(entry.read_text("utf-8"))
+    """Read the settings of a preset, over those of the preset that its key ``base`` names."""
+    settings = json.loads((_FOLDER / f"{name}.json").read_text("utf-8"))
     base = settings.pop("base", None)
     return settings if base is None else merge_settings(_preset_settings(base), settings)
 
 
 def differing(recipe: Recipe, base: Recipe) -> dict[str, Any]:
-    """Return the settings that differ between recipes, by dotted name."""
+    """Return the settings in which a recipe differs from a base, by their dotted names."""
     names = setting_names(Recipe)
     read = attrgetter(*names)
     pairs = zip(names, read(recipe), read(base), strict=True)

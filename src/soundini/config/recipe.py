@@ -1,4 +1,7 @@
-"""All settings of an edit. The command line, recipe files and the docs are generated from them."""
+"""The *recipe*: all settings of an edit, in sections. The command line, recipe files and the docs are generated from it.
+
+The docstring of each setting is the help that users read. :mod:`.sound` holds the section of the sound.
+"""
 
 from collections.abc import Mapping
 from contextlib import suppress
@@ -14,6 +17,7 @@ from soundini.config.written import parse_bytes
 
 Method = Literal["auto", "soundini", "drawn", "blended-diffusion", "layered-atlases", "vqgan-clip"]
 BASELINES = ("blended-diffusion", "layered-atlases", "vqgan-clip")
+BASELINE_OF_SECTION = dict(zip(("blended", "atlases", "vqgan"), BASELINES, strict=True))
 
 
 class DriftConfig(Section):
@@ -168,20 +172,17 @@ class EffectConfig(Section):
     @field_validator("settings")
     @classmethod
     def _read_size(cls, settings: dict[str, Any]) -> dict[str, Any]:
-        """Store the size as a number. Its flag and its key in a batch give text."""
+        """Store the size as a number. The option ``--size`` and the key ``size`` of a batch give it as text."""
         with suppress(ValueError):  # the effect says what is wrong
             if isinstance(size := settings.get("size"), str):
                 return {**settings, "size": parse_number(size)}
         return settings
 
-    @field_validator("place", mode="before")
-    @classmethod
-    def _read_point(cls, value: object) -> object:
-        return place_as_text(value)
+    _read_point = field_validator("place", mode="before")(place_as_text)
 
     @field_validator("place")
     @classmethod
-    def _is_a_place(cls, value: str) -> str:
+    def _check_place(cls, value: str) -> str:
         return value.strip() if parse_place(value) else ""
 
     def __hash__(self) -> int:
@@ -220,8 +221,9 @@ class RegionConfig(Section):
     @model_validator(mode="before")
     @classmethod
     def _note_feather(cls, given: Any) -> Any:
-        is_dict = isinstance(given, dict)
-        return {"explicit_feather": "feather" in given, **given} if is_dict else given
+        if not isinstance(given, dict):
+            return given
+        return {"explicit_feather": "feather" in given, **given}
 
 
 class WindowConfig(Section):
@@ -301,7 +303,7 @@ class ComputeConfig(Section):
 
     @field_validator("memory")
     @classmethod
-    def _is_an_amount(cls, value: str) -> str:
+    def _check_memory(cls, value: str) -> str:
         if value:
             parse_bytes(value)
         return value
@@ -367,12 +369,12 @@ class Recipe(Section):
 
 
 def is_of_sampling(name: str) -> bool:
-    """Return whether a dotted name is of a setting, or a section, that only sampling reads."""
+    """Return whether a dotted name belongs to a setting, or a section, that only sampling reads."""
     dotted = f"{name}."
     sampling = ("sampling.", "guidance.", "window.", "region.size.")
     return dotted.startswith(sampling) and not dotted.startswith("sampling.drift.")
 
 
 def is_tuning(name: str) -> bool:
-    """Return whether a setting says how to sample, and not what."""
+    """Return whether a setting says how to sample, rather than what to show."""
     return is_of_sampling(name) and name != "guidance.text"

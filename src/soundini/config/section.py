@@ -1,4 +1,8 @@
-"""Base class of all settings, and functions that make settings from nested values."""
+"""The base class of every section of settings, and functions that make and change settings.
+
+Settings are given nested, as in JSON, or by *dotted names* such as ``effect.amount``. A mistake raises a ``ConfigError`` of
+one line, which suggests the nearest known name.
+"""
 
 import difflib
 from collections.abc import Iterator, Mapping
@@ -74,7 +78,7 @@ def settings_from[SettingsT: BaseModel](
     try:
         return model.model_validate(settings)
     except ValidationError as error:
-        raise ConfigError(invalid(error)) from None
+        raise ConfigError(_describe_errors(error)) from None
 
 
 def with_values[SettingsT: BaseModel](settings: SettingsT, values: Mapping[str, Any]) -> SettingsT:
@@ -103,7 +107,7 @@ def with_values[SettingsT: BaseModel](settings: SettingsT, values: Mapping[str, 
 
 
 def walk_settings(model: type[BaseModel], prefix: str = "") -> Iterator[tuple[str, FieldInfo]]:
-    """Yield every setting with its dotted name. A frozen field is none."""
+    """Yield every setting with its dotted name. A frozen field, such as ``preset``, is not a setting."""
     for name, field in model.model_fields.items():
         if isinstance(field.annotation, type) and issubclass(field.annotation, BaseModel):
             yield from walk_settings(field.annotation, f"{prefix}{name}.")
@@ -158,12 +162,12 @@ def suggest(name: str, known: list[str]) -> Message:
     if not known:
         return Message("none is known")
     near = difflib.get_close_matches(name, known, 1, 0.8)
-    tail = [k for k in known if k.rsplit(".", 1)[-1] == name.rsplit(".", 1)[-1]]
-    far = difflib.get_close_matches(name, known, 1, 0.0) or known[:1]
-    return Message("the nearest is {nearest}", {"nearest": (near or tail or far)[0]})
+    in_other_section = [k for k in known if k.rsplit(".", 1)[-1] == name.rsplit(".", 1)[-1]]
+    far = difflib.get_close_matches(name, known, 1, 0.0)
+    return Message("the nearest is {nearest}", {"nearest": (near or in_other_section or far)[0]})
 
 
-def invalid(error: ValidationError) -> Message:
+def _describe_errors(error: ValidationError) -> Message:
     """Convert a pydantic error to a message of one line."""
     problems = []
     for item in error.errors():
@@ -180,7 +184,7 @@ def invalid(error: ValidationError) -> Message:
 
 
 def wrong(item: Mapping[str, Any]) -> Message:
-    """Describe one item of pydantic's ``errors()``."""
+    """Say what is wrong in one item of pydantic's ``errors()``."""
     context = item.get("ctx", {})
     kind = item["type"]
     if kind == "value_error":
@@ -196,9 +200,8 @@ def wrong(item: Mapping[str, Any]) -> Message:
         return Message(item["msg"])
     length = context.get("max_length", context.get("min_length"))
     values = {"expected_plural": "" if length == 1 else "s", **context}
-    values |= {
-        name: int(v) for name, v in context.items() if isinstance(v, float) and v.is_integer()
-    }
+    values |= {k: int(v) for k, v in context.items() if isinstance(v, float) and v.is_integer()}
+    # The template is kept apart from its values, so that the web app can translate it.
     sentence = template[:1].lower() + template[1:]
     message = Message(sentence, values)
     return message if str(message).lower() == item["msg"].lower() else Message(item["msg"])

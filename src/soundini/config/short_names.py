@@ -1,4 +1,7 @@
-"""Short names of settings, for the flags of ``soundini edit`` and the keys of a batch."""
+"""The dotted name of the setting behind each option of ``soundini edit`` and each key of a batch.
+
+``OF_MASK`` has the options that shape the region, and ``OF_EDIT`` all others.
+"""
 
 OF_MASK = {
     "mask_label": "region.label",

@@ -1,4 +1,4 @@
-"""The settings of a sound, which are the section ``sound`` of a recipe."""
+"""The settings of a sound, which are the section ``sound`` of a recipe. The docstring of each is the help that users read."""
 
 from fractions import Fraction
 from typing import Annotated, Literal
@@ -39,7 +39,7 @@ _PARSERS = {
     "times": parse_times,
 }
 """Parsers of the sound settings that people write as text."""
-Written = Annotated[str, Field(max_length=100, coerce_numbers_to_str=True)]
+_TimeText = Annotated[str, Field(max_length=100, coerce_numbers_to_str=True)]
 
 
 class SoundConfig(Section):
@@ -55,14 +55,14 @@ class SoundConfig(Section):
     """CSV rows that override the built-in table, which maps each class of sound to an effect or a material."""
     track: int = Field(default=0, ge=0, le=999)
     """Number of the sound track, from 1; 0 for the default track, or the first audible one."""
-    begin: Written = ""
+    begin: _TimeText = ""
     """Start of the part of the recording that is used, ``1:10`` or ``70s``; other settings count from there."""
-    end: Written = ""
+    end: _TimeText = ""
     """End of the part that is used."""
-    at: Written = ""
+    at: _TimeText = ""
     """Start of the sound in the video: a time (``0:05``, ``5s``) or a frame (``120``). The word ``times`` starts it at each hit
     that you give. By default it starts with the edited part, and the video's own sound stays with its pictures."""
-    loudest_at: Written = ""
+    loudest_at: _TimeText = ""
     """Move the sound so that its loudest moment falls on a time (``5s``) or a frame (``120``) of the video. The word ``times``
     puts it on each hit that you give."""
     during: str = Field(default="", max_length=20_000, coerce_numbers_to_str=True)
@@ -117,25 +117,18 @@ class SoundConfig(Section):
         """Read seconds with or without a unit."""
         return parse_shift(value) if isinstance(value, str) else value
 
-    @field_validator("times", mode="before")
-    @classmethod
-    def _read_list(cls, value: object) -> object:
-        return times_as_text(value)
-
-    @field_validator("during", mode="before")
-    @classmethod
-    def _read_spans(cls, value: object) -> object:
-        return during_as_text(value)
+    _read_list = field_validator("times", mode="before")(times_as_text)
+    _read_spans = field_validator("during", mode="before")(during_as_text)
 
     @field_validator(*_PARSERS)
     @classmethod
-    def _can_be_read(cls, value: str, info: ValidationInfo) -> str:
+    def _check_text(cls, value: str, info: ValidationInfo) -> str:
         if value.strip() or info.field_name == "envelope":
             _PARSERS[info.field_name or ""](value)
         return value.strip()
 
     @model_validator(mode="after")
-    def _has_one_place(self) -> SoundConfig:
+    def _check_timing(self) -> SoundConfig:
         if self.at and self.loudest_at:
             raise ValueError(
                 Message("sound.at and sound.loudest_at both place the sound; give one of them")

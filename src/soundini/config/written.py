@@ -1,9 +1,11 @@
 """Parse settings that are written as text: times, curves, kinds of sound, frequencies and amounts of memory.
 
-Every function raises a ``ValueError`` with one sentence if it cannot read the text.
+Every parser raises a ``ValueError`` with one sentence if it cannot read the text. The *envelope* is the setting that says
+what the strength of an effect follows.
 """
 
 import json
+import math
 import re
 from collections.abc import Callable, Mapping
 from contextlib import suppress
@@ -27,8 +29,8 @@ _BANDS_HZ = {"bass": "20-250", "mids": "250-4000", "highs": "4000-20000"}
 CURVE_SUFFIXES = (".csv", ".json")
 _MAX_FRAME_DIGITS = 40
 _MAX_PLAIN_SECONDS = 10**9
-_DECIMAL_UNITS = {"": 1, "k": 10**3, "m": 10**6, "g": 10**9, "t": 10**12}
-_BINARY_UNITS = {"k": 2**10, "m": 2**20, "g": 2**30, "t": 2**40}
+_MAX_SHARE = 1e6
+_BYTE_PREFIXES = ("", "k", "m", "g", "t")
 
 
 @dataclass(frozen=True)
@@ -54,17 +56,14 @@ def parse_heard_as(text: str) -> tuple[SaidSound, ...]:
         The parts of the timeline in order, or a single part from 0 on if the text has no times.
     """
     items = [item.strip() for item in text.split(",")]
-    if not any(map(_timed, items)):
-        return (SaidSound(0.0, _mixture(items)),)
+    if not any(map(_split_time, items)):
+        return (SaidSound(0.0, _parse_mixture(items)),)
     parts: list[tuple[float, list[str]]] = []
     for item in items:
-        timed = _timed(item)
-        if timed is not None:
+        if timed := _split_time(item):
             begin, word = timed
-            if parts and begin <= parts[-1][0]:
-                raise ValueError(
-                    Message("the time in {item!r} is not after the one before it", {"item": item})
-                )
+            if parts:
+                _check_later(item, begin, parts[-1][0])
             parts.append((begin, [word]))
         elif parts:
             parts[-1][1].append(item)
@@ -72,15 +71,15 @@ def parse_heard_as(text: str) -> tuple[SaidSound, ...]:
             raise ValueError(
                 Message("{item!r} has no time; write it as 0s:fire,4.2s:rain", {"item": item})
             )
-    return tuple(SaidSound(begin, _mixture(words)) for begin, words in parts)
+    return tuple(SaidSound(begin, _parse_mixture(words)) for begin, words in parts)
 
 
-def _mixture(items: list[str]) -> dict[str, float]:
+def _parse_mixture(items: list[str]) -> dict[str, float]:
     shares: dict[str, float] = {}
     for item in items:
         word, equals, number = item.partition("=")
-        share = _share(number) if equals else 1.0
-        if not word.strip() or share is None:
+        share = _number_or_nan(number) if equals else 1.0
+        if not (word.strip() and 0 < share <= _MAX_SHARE):
             raise ValueError(
                 Message(
                     "{item!r} is not a word with a share above 0; write it as rain=0.7",
@@ -93,27 +92,19 @@ def _mixture(items: list[str]) -> dict[str, float]:
 
 
 def parse_points(text: str) -> tuple[tuple[float, float], ...]:
-    """Parse the points of a curve, such as ``0.5s:0,1s:0.6,1.5s:0``.
-
-    Times must rise. Values are from -1 to 1.
-    """
+    """Parse the points of a curve, such as ``0.5s:0,1s:0.6,1.5s:0``. Times must rise, and values are from -1 to 1."""
     points: list[tuple[float, float]] = []
     for item in filter(None, (item.strip() for item in text.split(","))):
-        time, amount = _timed(item) or (-1.0, "")
-        try:
-            points.append((time, parse_number(amount)))
-        except ValueError:
-            time = -1.0
-        if time < 0 or not -1 <= points[-1][1] <= 1:
+        time, amount = _split_time(item) or (0.0, "")
+        if not -1 <= (value := _number_or_nan(amount)) <= 1:
             raise ValueError(
                 Message(
                     "{item!r} is not a point; write them as 0.5s:0,1s:0.6,1.5s:0", {"item": item}
                 )
             )
-        if len(points) > 1 and time <= points[-2][0]:
-            raise ValueError(
-                Message("the time in {item!r} is not after the one before it", {"item": item})
-            )
+        if points:
+            _check_later(item, time, points[-1][0])
+        points.append((time, value))
     return tuple(points)
 
 
@@ -156,7 +147,7 @@ def parse_moment(text: str) -> Fraction | int:
     raise ValueError(Message("neither a frame (48) nor a time (2.0s)"))
 
 
-def _timed(item: str) -> tuple[float, str] | None:
+def _split_time(item: str) -> tuple[float, str] | None:
     """Split ``4.2s:rain`` into seconds and word, or return None."""
     time, _, word = item.rpartition(":")
     try:
@@ -165,12 +156,18 @@ def _timed(item: str) -> tuple[float, str] | None:
         return None
 
 
-def _share(text: str) -> float | None:
+def _check_later(item: str, time: float, previous: float) -> None:
+    if time <= previous:
+        raise ValueError(
+            Message("the time in {item!r} is not after the one before it", {"item": item})
+        )
+
+
+def _number_or_nan(text: str) -> float:
     try:
-        share = parse_number(text)
+        return parse_number(text)
     except ValueError:
-        return None
-    return share if 0 < share <= 1e6 else None
+        return math.nan
 
 
 def parse_bytes(text: str) -> int:
@@ -178,15 +175,13 @@ def parse_bytes(text: str) -> int:
     match = re.fullmatch(r"([\d.,]{1,30})\s*([kmgt]?)(i?)b?", text.strip().lower())
     with suppress(ValueError):
         if match is not None and (match[2] or not match[3]):
-            units = _BINARY_UNITS if match[3] else _DECIMAL_UNITS
-            return round(parse_number(match[1]) * units[match[2]])
+            base = 1024 if match[3] else 1000
+            return round(parse_number(match[1]) * base ** _BYTE_PREFIXES.index(match[2]))
     raise ValueError(Message("not an amount of memory, such as 4GB or 800MB"))
 
 
 def parse_envelope(text: str) -> tuple[Followed, tuple[tuple[float, float], ...]]:
-    """Parse ``loudness``, a curve ``0s:0,1.5s:1``, or their product.
-
-    A product is written as ``loudness*0s:0,1.5s:1``.
+    """Parse ``loudness``, a curve ``0s:0,1.5s:1``, or their product ``loudness*0s:0,1.5s:1``.
 
     Returns:
         The property of the sound that the strength follows, and the points of the curve, which may be empty.
@@ -208,12 +203,9 @@ def parse_envelope(text: str) -> tuple[Followed, tuple[tuple[float, float], ...]
 
 
 def with_points(envelope: str, find: Callable[[str], Path] = Path) -> str:
-    """Replace a file name in ``sound.envelope`` by its curve.
-
-    The setting can be ``fade.csv`` or ``loudness*fade.csv``.
+    """Replace the file in a value of ``sound.envelope``, such as ``fade.csv`` or ``loudness*fade.csv``, by its curve.
 
     Args:
-        envelope: the setting. Without a file name it is returned unchanged.
         find: returns the path of the file.
 
     Raises:
@@ -231,10 +223,7 @@ def with_points(envelope: str, find: Callable[[str], Path] = Path) -> str:
 
 
 def with_curve(assignment: str, find: Callable[[str], Path] = Path) -> str:
-    """Replace the file in ``sound.envelope=fade.csv`` by its curve.
-
-    Other settings are returned unchanged. See :func:`with_points`.
-    """
+    """Replace the file in the assignment ``sound.envelope=fade.csv`` by its curve. Other assignments stay as they are."""
     name, equals, value = assignment.partition("=")
     if name.strip() != "sound.envelope":
         return assignment

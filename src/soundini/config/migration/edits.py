@@ -1,28 +1,33 @@
-"""Migrate the records of edits and of jobs."""
+"""Migrate the record that lies beside an edited video, and the record of a job.
+
+A *job* is an edit that can resume. It stores its sampled frames in *windows*, and keeps them only if today's sampler would go
+on from them. An edit's *way* is a drawn effect, a material, or the paper's method.
+"""
 
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from soundini.config.migration.former import FORMAT_3, FORMAT_4, Raw, Release
+from soundini.config.migration.old_values import LAST_OF_FORMAT_3, LAST_OF_FORMAT_4, Raw, Release
 from soundini.config.migration.recipes import EMBEDDED, SMALL_PACK, StoredRecipe
 from soundini.config.recipe import Recipe
 
-_SKIPS_SILENCE = (0, 38)
+_FIRST_TO_SKIP_SILENCE = (0, 38)
 """The first release that skips the opening silence of a recording."""
-_KEEPS_WINDOWS = (0, 33)
+_FIRST_TO_KEEP_WINDOWS = (0, 33)
 """The release from which a job of the pipeline stores all that its finished windows depend on."""
 _DELETED_WEIGHTS = ("unet/", "joint/", "condition.safetensors")
-"""How the names of the embedded weights begin that are no longer shipped."""
+"""Prefixes of the names of the embedded weights that are no longer shipped."""
 _EMBEDDED_TOWER = (
     "joint/image_tower.safetensors",
     "eca4f95f549973d697d7533ba81ca1002adfd008383631edb710d939a574dfa8",
 )
+"""The name and the hash of the image encoder that a pack without one used to borrow."""
 
 
 def migrate_edit(record: Raw, dropped: list[str]) -> Raw:
-    """Migrate the recipe of each sound and state its way, and forget the weights that are deleted."""
+    """Migrate the recipe of each sound, record its way, and forget the hashes of weights that are no longer shipped."""
     request = record.get("request")
     if not isinstance(request, dict):
         return record
@@ -32,7 +37,8 @@ def migrate_edit(record: Raw, dropped: list[str]) -> Raw:
         for sound, stored in zip(_sounds_of(request), recipes, strict=True)
     )
     request = first | ({"also": also} if also else {})
-    request |= {"models": SMALL_PACK} if recipes[0].is_moved else {}
+    if recipes[0].is_moved:
+        request["models"] = SMALL_PACK
     edit = record | {"request": request, "ways": [stored.way for stored in recipes]}
     if isinstance(models := record.get("models"), dict) and "sha256" in models:
         edit["models"] = models | {"sha256": _without_deleted(models["sha256"], recipes[0].models)}
@@ -40,7 +46,7 @@ def migrate_edit(record: Raw, dropped: list[str]) -> Raw:
 
 
 def migrate_job(record: Raw, dropped: list[str]) -> Raw:
-    """Migrate it like an edit. One that cannot keep its windows forgets the weights and versions that they were made with."""
+    """Migrate a job like an edit. A job that cannot keep its windows also forgets their weights and versions."""
     job = migrate_edit(record, dropped)
     job = job | {"dropped": [*dict.fromkeys((*record.get("dropped", ()), *dropped))]}
     if _keeps_windows(record):
@@ -50,15 +56,21 @@ def migrate_job(record: Raw, dropped: list[str]) -> Raw:
 
 
 def as_meant_then(recipe: Recipe, begun: Recipe, versions: dict[str, str]) -> Recipe:
-    """Return the settings of a row as the release that began its job read them. There, a given stride left the rate alone."""
-    if recipe.window.rate or _release_in(versions, FORMAT_4) > FORMAT_4:
+    """Return the recipe of a batch's row as the release that began its job read it.
+
+    Up to format 4, giving ``window.stride`` did not set ``window.rate`` to 0.
+
+    Args:
+        begun: the recipe that the job has stored, and ``versions`` its versions.
+    """
+    if recipe.window.rate or _release_in(versions, LAST_OF_FORMAT_4) > LAST_OF_FORMAT_4:
         return recipe
     return recipe.replace(window__rate=begun.window.rate)
 
 
 def played_silence(versions: dict[str, str]) -> bool:
     """Return whether the release that began a job played the silence with which a recording opens."""
-    return _release_in(versions, _SKIPS_SILENCE) < _SKIPS_SILENCE
+    return _release_in(versions, _FIRST_TO_SKIP_SILENCE) < _FIRST_TO_SKIP_SILENCE
 
 
 def _keeps_windows(job: Raw) -> bool:
@@ -66,14 +78,14 @@ def _keeps_windows(job: Raw) -> bool:
     samplers, first = {stored.sampler for stored in recipes}, recipes[0]
     if samplers & {"paper", "retired"} or first.is_moved or _borrowed_joint_space(job):
         return False
-    return first.release >= (_KEEPS_WINDOWS if "pipeline" in samplers else FORMAT_4)
+    return first.release >= (_FIRST_TO_KEEP_WINDOWS if "pipeline" in samplers else LAST_OF_FORMAT_4)
 
 
 def _borrowed_joint_space(job: Raw) -> bool:
-    """Return whether a user's pack had the embedded joint space, for want of its own. It now has CLIP."""
+    """Return whether a user's pack used the embedded encoders for lack of its own. Such a pack now gets CLIP."""
     models = job["request"].get("models", EMBEDDED)
-    has_ours = models != EMBEDDED and _EMBEDDED_TOWER in job["weights"].items()
-    return has_ours and not Path(models, "joint").is_dir()
+    has_embedded = models != EMBEDDED and _EMBEDDED_TOWER in job["weights"].items()
+    return has_embedded and not Path(models, "joint").is_dir()
 
 
 def _without_deleted(hashes: Any, models: str) -> Any:
@@ -83,14 +95,15 @@ def _without_deleted(hashes: Any, models: str) -> Any:
 
 
 def _recipes_of(record: Raw) -> list[StoredRecipe]:
-    """Return that of each sound. It is empty if a damaged record lacks it."""
+    """Return the recipe of each sound of an edit. A recipe is empty if a damaged record lacks it."""
     request = record["request"]
-    release = min(_release_in(record.get("versions"), FORMAT_3), FORMAT_3)
-    edit = FORMAT_4 if record.get("format") == 4 else release, str(request.get("models", EMBEDDED))
+    release = min(_release_in(record.get("versions"), LAST_OF_FORMAT_3), LAST_OF_FORMAT_3)
+    if record.get("format") == 4:
+        release = LAST_OF_FORMAT_4
+    models, has_prior = str(request.get("models", EMBEDDED)), bool(request.get("prior"))
     found = (x.get("recipe") if isinstance(x, dict) else None for x in _sounds_of(request))
     recipes = [
-        StoredRecipe(x if isinstance(x, dict) else {}, *edit, has_prior=bool(request.get("prior")))
-        for x in found
+        StoredRecipe(x if isinstance(x, dict) else {}, release, models, has_prior) for x in found
     ]
     is_moved = any(stored.needs_small_pack for stored in recipes)
     sampled = {stored.base for stored in recipes if stored.way != "effect"}

@@ -1,12 +1,16 @@
-"""Migrate the settings of one sound."""
+"""Migrate the *recipe* of one sound, which holds all its settings.
+
+An old recipe does not say what made its frames, so that is inferred from its values and its models. The recipe then gets
+today's preset for the same kind of edit, and keeps those changes of the user that still have an effect.
+"""
 
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Any, Literal
 
-from soundini.config.migration.former import (
-    FORMAT_3,
-    FORMAT_4,
+from soundini.config.migration.old_values import (
+    LAST_OF_FORMAT_3,
+    LAST_OF_FORMAT_4,
     Raw,
     Release,
     adapted_values,
@@ -21,37 +25,42 @@ from soundini.config.recipe import GuidanceConfig, Recipe, SamplingConfig, is_tu
 from soundini.config.section import merge_settings, nest
 
 type Sampler = Literal["effect", "ready", "material", "pipeline", "paper", "retired"]
-"""What made a sound's frames. ``paper`` is the earlier loop with the paper's weights of the losses, and ``retired`` all else
-that sampled frames: keyframes too. Their weights were on another scale."""
+"""What made a sound's frames: a drawn ``effect``, a ``ready`` material, a sampled ``material``, today's ``pipeline``, an earlier
+loop with the ``paper``'s loss weights, or another ``retired`` sampler, whose loss weights were on another scale."""
 
-_OF_FRAMES = ("pipeline", "paper", "retired")
-EMBEDDED, SMALL_PACK = "embedded", "paper-small"
-_OF_MATERIALS = {"materials": "ready", "paper-cpu": "material"}
+_FRAME_SAMPLERS = ("pipeline", "paper", "retired")
+_MATERIAL_SAMPLERS = ("ready", "material")
+
+EMBEDDED = "embedded"
+SMALL_PACK = "paper-small"
+_MATERIAL_PACKS = ("materials", "paper-cpu")
 _LARGE_PACKS = ("paper-256", "paper-512", "paper-512-uncond")
-_WHOLE = {"sampling", "guidance", "sound", "region", "window", "compute", "output"}
+_ALL_SECTIONS = {"sampling", "guidance", "sound", "region", "window", "compute", "output"}
 """Sections of every recipe that a program wrote; people only write the settings that they change."""
-_QUALITY = {
+_QUALITY_MARKS = {
     "effect.exposures": 3,
     "effect.figures": "followed",
     "region.detail": 1920,
     "output.x264_preset": "medium",
 }
+"""Values of the preset ``quality``, by which it is recognised in a recipe that names no preset."""
 _REPLACED = {
     "effect.look": (7, {"sampling.aids": False}),
     "window.chained": (True, {"method": "soundini"}),
 }
-"""Values of retired settings, and what says the same today."""
+"""A value of a retired setting, and the settings that mean the same today."""
 _IGNORED_BY_PIPELINE = (
     *("sampling.method", "sampling.eta", "sampling.class_label", "sampling.cfg_scale"),
     "guidance.gradient",
 )
-_TAKEN_FOR_SHARED = ("independent", "evolving")
-_OF_ANY_SAMPLER = (
+_READ_AS_SHARED_NOISE = ("independent", "evolving")
+_SAME_IN_ALL_SAMPLERS = (
     *("sampling.steps", "sampling.start", "sampling.coarse", "guidance.gradient"),
     *("guidance.augment.", "region.size", "window.frames"),
 )
 """The settings of sampling that mean in the pipeline what they meant in the retired samplers."""
-_OF_PRIOR = ("sampling.method", "sampling.eta", "sampling.cfg_scale")
+_SAME_WITH_OWN_PRIOR = ("sampling.method", "sampling.eta", "sampling.cfg_scale")
+# Today's changes to a preset for Stable Diffusion, for the paper's large packs, and for the pack ``debug``.
 _FOR_LATENTS = {"guidance.smooth": 0, "guidance.flow_on": "predicted", "guidance.limit": 0.1}
 _FOR_LARGE_PACKS = {"guidance.lambda_sound": 1000, "guidance.lambda_text": 1000}
 _FOR_DEBUG = {"sampling.coarse": 0, "guidance.augment.views": 3, "region.size": 64}
@@ -59,12 +68,13 @@ _FOR_DEBUG = {"sampling.coarse": 0, "guidance.augment.views": 3, "region.size": 
 
 @dataclass(frozen=True)
 class StoredRecipe:
-    """The settings of a sound as a release up to format 4 wrote them, with the models of its edit.
+    """The settings of a sound as a release up to format 4 wrote them.
 
     Args:
-        models: empty if they are not known.
-        is_moved: whether its edit goes to ``paper-small``, because its models no longer sample frames.
-        is_beside_sampled: whether another sound of its edit was sampled, from the same preset. A named effect then had that
+        models: the pack of models of its edit; empty if that is not known.
+        has_prior: whether the user gave a diffusion model of their own.
+        is_moved: whether its edit moves to the pack ``paper-small``, because its own pack no longer samples frames.
+        is_beside_sampled: whether another sound of its edit was sampled from the same preset. A named effect then had that
             sound's settings, and still gets them.
     """
 
@@ -77,18 +87,19 @@ class StoredRecipe:
 
     @cached_property
     def values(self) -> Raw:
+        """The settings by their dotted names."""
         return without_former_defaults(_flattened(self.recipe), self.release)
 
     @cached_property
     def base(self) -> str:
-        """The preset whose values it has. A pack's own stands for its ``fast`` and ``quality``."""
+        """The old preset whose values the recipe has. A pack's own preset stands for its ``fast`` and ``quality``."""
         values = self.values
         if values.get("window.chained"):
             return PIPELINE if values.get("window.rate") else SMALL_PACK
         if values.get("guidance.rule") == PAPER:
             return PAPER
         is_texture = values.get("sampling.method") == "ddpm" and values.get("region.tight")
-        if is_texture or (self.models in _OF_MATERIALS and values.get("method") != "drawn"):
+        if is_texture or (self.models in _MATERIAL_PACKS and values.get("method") != "drawn"):
             return "paper-cpu"
         return self._plain_preset
 
@@ -96,29 +107,29 @@ class StoredRecipe:
     def _plain_preset(self) -> str:
         if "preset" in self.recipe:
             return "quality" if self.recipe["preset"] == "quality" else "fast"
-        marks = sum(self.values.get(name) == value for name, value in _QUALITY.items())
+        marks = sum(self.values.get(name) == value for name, value in _QUALITY_MARKS.items())
         return "quality" if marks > 1 else "fast"
 
     @property
     def _finished_a_drawing(self) -> bool:
-        """Whether the embedded U-Net sampled after drawing, which format 4 took for drawing."""
+        """Whether a diffusion step ran over a drawn effect. Since format 4, such an edit is only drawn."""
         is_plain = self.base in ("fast", "quality") and self.values.get("method") == "soundini"
-        return is_plain and self.release < FORMAT_4 and self.models in (EMBEDDED, "")
+        return is_plain and self.release < LAST_OF_FORMAT_4 and self.models in (EMBEDDED, "")
 
     @property
     def _names_effect(self) -> bool:
-        is_ours = self.models in (EMBEDDED, "", SMALL_PACK, *_OF_MATERIALS, *_LARGE_PACKS)
+        is_ours = self.models in (EMBEDDED, "", SMALL_PACK, *_MATERIAL_PACKS, *_LARGE_PACKS)
         return is_ours and bool(self.values.get("effect.name"))
 
     @cached_property
     def sampler(self) -> Sampler:
-        """What its settings were for."""
+        """What made the sound's frames."""
         values, models = self.values, self.models
         method = values.get("method", "auto")
         is_drawn = self._names_effect and not self.is_beside_sampled
         if is_drawn or method == "drawn" or self._finished_a_drawing:
             return "effect"
-        paints = models in _OF_MATERIALS or (not models and self.base == "paper-cpu")
+        paints = models in _MATERIAL_PACKS or (not models and self.base == "paper-cpu")
         if paints and method in ("auto", "soundini") and not (self.has_prior or self.is_moved):
             return "ready" if models == "materials" else "material"
         if self.base == PIPELINE:
@@ -129,46 +140,45 @@ class StoredRecipe:
 
     @property
     def way(self) -> str:
-        ways = {"effect": "effect", "ready": "material", "material": "material"}
-        return "effect" if self._names_effect else ways.get(self.sampler, "paper")
+        if self._names_effect or self.sampler == "effect":
+            return "effect"
+        return "material" if self.sampler in _MATERIAL_SAMPLERS else "paper"
 
     @property
     def needs_small_pack(self) -> bool:
-        return self.way == "paper" and self.models in (EMBEDDED, *_OF_MATERIALS)
+        return self.way == "paper" and self.models in (EMBEDDED, *_MATERIAL_PACKS)
 
     def migrated(self, dropped: list[str]) -> Raw:
-        """Return today's preset for its way, with what the user had changed and what still acts.
-
-        Args:
-            dropped: receives the names of the settings that go, if the user had changed them.
-        """
-        if not is_whole(self.recipe):
+        """Return today's preset for the same way of editing, with the user's changes that still have an effect."""
+        if not is_complete_old_recipe(self.recipe):
             return _nested(without_retired(_flattened(self.recipe), dropped))
         values, sampler = dict(self.values), self.sampler
         if self._finished_a_drawing and self.release >= (0, 6):
             dropped.append("method")
         if sampler == "pipeline":
-            dropped += ["sampling.noise"] * (values.get("sampling.noise") in _TAKEN_FOR_SHARED)
-            values = as_pipeline_read(values)
+            if values.get("sampling.noise") in _READ_AS_SHARED_NOISE:
+                dropped.append("sampling.noise")
+            values = as_pipeline_read_them(values)
         if self.base == PIPELINE and values.get("effect.look") == 7:
             values |= {"effect.look": 10, "sampling.aids": False}
         if self.base == PIPELINE and self.release < (0, 26) and not values.get("sound.second_ear"):
-            values.pop("joint.sound_encoder", None)  # it came from the lack of Whisper
-        preset, adapted_today = self._start()
+            values.pop("joint.sound_encoder", None)  # soundini set it when Whisper was missing
+        preset, adapted_today = self._todays_preset()
         kept = dict(adapted_today)
         adapted = adapted_values(values, self.base, self.models, has_prior=self.has_prior)
         usual = usual_values(self.base, self.release, adapted)
         for name, value in values.items():
             is_changed = value not in usual[name] and (name, value) not in adapted_today.items()
-            if not still_acts(name, values, sampler, has_prior=self.has_prior):
-                dropped += [name] * is_changed
-            elif is_changed or not (is_tuning(name) or sampler in _OF_FRAMES):
+            if not still_has_effect(name, values, sampler, has_prior=self.has_prior):
+                if is_changed:
+                    dropped.append(name)
+            elif is_changed or not (is_tuning(name) or sampler in _FRAME_SAMPLERS):
                 kept[name] = value
-        filled = load_preset("paper-cpu" if sampler in _OF_MATERIALS.values() else preset)
-        kept |= {"preset": preset, "method": self._method()}
+        filled = load_preset("paper-cpu" if sampler in _MATERIAL_SAMPLERS else preset)
+        kept |= {"preset": preset, "method": self._todays_method()}
         return merge_settings(filled.model_dump(mode="json"), _nested(kept))
 
-    def _start(self) -> tuple[str, Raw]:
+    def _todays_preset(self) -> tuple[str, Raw]:
         """Return today's preset, and the changes that the models or the prior make to it."""
         models, plain = self.models, self._plain_preset
         if self.sampler in ("effect", "ready"):
@@ -177,12 +187,14 @@ class StoredRecipe:
             is_plain = models and (plain == "quality" or self.recipe.get("preset") == "fast")
             return plain if is_plain else "paper-cpu", {}
         if self.sampler == "pipeline":
-            own = _FOR_LARGE_PACKS if models in _LARGE_PACKS else {}
-            return PIPELINE, {n: value for n, value in own.items() if self.values.get(n) == value}
+            changes = _FOR_LARGE_PACKS if models in _LARGE_PACKS else {}
+            return PIPELINE, {
+                n: value for n, value in changes.items() if self.values.get(n) == value
+            }
         if self.has_prior and is_latent(self.values):
             return PIPELINE, _FOR_LATENTS
         if (pack := models or self.recipe.get("preset")) in _LARGE_PACKS:
-            size = self.values.get("region.size")  # it counts even if it is that of ``paper``
+            size = self.values.get("region.size")  # kept even if the preset ``paper`` gave it
             return str(pack), {"region.size": size} if size and self.sampler == "paper" else {}
         if self.sampler == "paper":
             return PAPER, {}
@@ -190,33 +202,40 @@ class StoredRecipe:
             return plain, _FOR_DEBUG | {"sampling.steps": 4 if plain == "quality" else 1}
         return PIPELINE, {}
 
-    def _method(self) -> Any:
+    def _todays_method(self) -> Any:
         method = self.values.get("method", "auto")
         if self.sampler == "effect":
             stays_embedded = self.models in (EMBEDDED, "") and not self.is_moved
             return "auto" if stays_embedded and method != "drawn" else "drawn"
-        if self.sampler in _OF_MATERIALS.values():
+        if self.sampler in _MATERIAL_SAMPLERS:
             return "auto"
         return "soundini" if method == "auto" else method
 
 
 def migrate_recipe(recipe: Raw, dropped: list[str]) -> Raw:
-    """Migrate a file with settings alone. Since format 4, it states its preset."""
-    return StoredRecipe(recipe, FORMAT_4 if "preset" in recipe else FORMAT_3).migrated(dropped)
+    """Migrate a file that holds only settings. Since format 4, such a file states its preset."""
+    return StoredRecipe(
+        recipe, LAST_OF_FORMAT_4 if "preset" in recipe else LAST_OF_FORMAT_3
+    ).migrated(dropped)
 
 
-def is_whole(recipe: Raw) -> bool:
-    """Return whether a release up to format 4 wrote a recipe, and not a person or a later one."""
-    return recipe.keys() >= _WHOLE and {"guidance.rule", "window.fade"} <= _flattened(recipe).keys()
+def is_complete_old_recipe(recipe: Raw) -> bool:
+    """Return whether a release up to format 4 wrote a recipe, rather than a person or a later release."""
+    return (
+        recipe.keys() >= _ALL_SECTIONS
+        and {"guidance.rule", "window.fade"} <= _flattened(recipe).keys()
+    )
 
 
-def still_acts(name: str, values: Raw, sampler: Sampler, *, has_prior: bool = False) -> bool:
-    """Return whether what takes the place of a sampler reads one of some settings, and understands by it the same."""
+def still_has_effect(name: str, values: Raw, sampler: Sampler, *, has_prior: bool = False) -> bool:
+    """Return whether today's successor of a sampler reads one of some settings, and means the same by it."""
     if is_gone(name, values[name]) or (sampler == "pipeline" and name in _IGNORED_BY_PIPELINE):
         return False
     drops_text = name == "guidance.lambda_text" and not values[name]
-    is_alike = drops_text or name.startswith(_OF_ANY_SAMPLER + _OF_PRIOR * has_prior)
-    if sampler == "retired" and is_tuning(name) and not is_alike:
+    means_the_same = drops_text or name.startswith(
+        _SAME_IN_ALL_SAMPLERS + _SAME_WITH_OWN_PRIOR * has_prior
+    )
+    if sampler == "retired" and is_tuning(name) and not means_the_same:
         return False
     reader = Recipe.model_construct(  # not validated, since the record may be damaged
         method=values.get("method"),
@@ -226,14 +245,17 @@ def still_acts(name: str, values: Raw, sampler: Sampler, *, has_prior: bool = Fa
         ),
     )
     return is_read(
-        name, reader, samples_frames=sampler in _OF_FRAMES, samples_textures=sampler == "material"
+        name,
+        reader,
+        samples_frames=sampler in _FRAME_SAMPLERS,
+        samples_textures=sampler == "material",
     )
 
 
-def as_pipeline_read(values: Raw) -> Raw:
-    """Replace the values that the pipeline took for others."""
+def as_pipeline_read_them(values: Raw) -> Raw:
+    """Replace the values that the pipeline used to read as other values."""
     read = {}
-    if values.get("sampling.noise") in _TAKEN_FOR_SHARED:
+    if values.get("sampling.noise") in _READ_AS_SHARED_NOISE:
         read["sampling.noise"] = "shared"
     if values.get("guidance.smooth") in range(2, 65):
         read["guidance.smooth"] = 1
@@ -241,7 +263,7 @@ def as_pipeline_read(values: Raw) -> Raw:
 
 
 def without_retired(values: Raw, dropped: list[str]) -> Raw:
-    """Take the retired settings and values out of some that a user gave by their dotted names."""
+    """Remove the retired settings and values from settings that a user gave by their dotted names."""
     kept: Raw = {}
     for name, value in values.items():
         if name in _REPLACED and value == _REPLACED[name][0]:

@@ -1,6 +1,10 @@
-"""Bring a raw record of any format to today's, and store it without losing the original."""
+"""The entrance to the migration: bring a stored record of any format to today's, and write it back beside a backup.
 
-from collections.abc import Callable, Sequence
+A *record* is the raw JSON of anything that users have stored; :data:`Kind` lists what there is. Each step of the migration
+takes a list ``dropped``, and adds the names of the user's settings that it had to drop.
+"""
+
+from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -8,64 +12,61 @@ from typing import Any, Literal, NamedTuple
 
 from soundini.base.files import write_durably
 from soundini.base.settings_files import read_json
-from soundini.config.migration.choices import (
+from soundini.config.migration.edits import migrate_edit, migrate_job
+from soundini.config.migration.forms import (
     migrate_draft,
     migrate_pack,
     migrate_row,
     migrate_ticket,
 )
-from soundini.config.migration.edits import migrate_edit, migrate_job
-from soundini.config.migration.former import Raw
+from soundini.config.migration.old_values import Raw
 from soundini.config.migration.recipes import migrate_recipe
 from soundini.errors import Message, NewerFormatError
 
 FORMAT = 5
 """Version of the files that this release writes."""
 ORIGINAL = f".json.before-format-{FORMAT}"
-"""Suffix of the copy of a record as it was. A program that lists ``*.json`` does not take it for a record."""
+"""Suffix of the backup of a migrated record. A program that lists ``*.json`` does not take it for a record."""
 ORIGINALS = r"(?:\.json\.before-format-\d+|\.before-format-4\.json)"
-"""Pattern of that suffix, and of those of the copies that earlier migrations made."""
+"""Pattern of that suffix, and of the suffixes of the backups that earlier migrations made."""
 
 type Kind = Literal["edit", "job", "ticket", "draft", "recipe", "row", "pack"]
 """An *edit* is the record beside an output, and a *recipe* a file with settings alone. A *ticket* is a server's record of a job,
 and a *draft* the page's. A *row* holds the ``preset`` and the ``settings`` of a batch's row, and a *pack* is ``pack.json``."""
-type _Step = Callable[[Raw, list[str]], Raw]
-
-_WITHOUT_FORMAT: dict[Kind, _Step] = {
-    "recipe": migrate_recipe,
-    "row": migrate_row,
-    "pack": migrate_pack,
-}
-"""People write these by hand, so they state no format, and their steps leave today's as they are."""
+_WRITTEN_BY_HAND = ("recipe", "row", "pack")
+"""These kinds state no format. Their migrations always run, and leave a record of today as it is."""
 
 
 class Migrated(NamedTuple):
-    """A record of today's format, and the names of the settings that its user had changed and that it no longer has."""
+    """A record of today's format, and the names of the settings that its user had changed and that were dropped."""
 
     record: Raw
     dropped: tuple[str, ...] = ()
 
 
 def migrate(kind: Kind, record: Raw, models: str = "") -> Migrated:
-    """Keep what the user meant by a record, but not the pixels that it gave. The argument is not changed.
+    """Return a record in today's format. It keeps what the user meant, but may give other pixels. The argument is not changed.
 
-    Nothing is validated: what is wrong stays, so that its reader can name it.
+    Nothing is validated: what is wrong stays, so that the record's reader can name it.
 
     Args:
-        models: for a ticket or a draft, the server's usual ones, which decide whether a plain form was drawn. If they are not
-            given, it keeps its settings of sampling.
+        models: for a ticket or a draft, the server's default models, which decide whether a plain form was drawn. Without
+            them, such a form keeps its settings of sampling.
     """
     dropped: list[str] = []
-    if kind in _WITHOUT_FORMAT:
-        record = _WITHOUT_FORMAT[kind](record, dropped)
+    step = {
+        "edit": migrate_edit,
+        "job": migrate_job,
+        "ticket": partial(migrate_ticket, models=models),
+        "draft": partial(migrate_draft, models=models),
+        "recipe": migrate_recipe,
+        "row": migrate_row,
+        "pack": migrate_pack,
+    }[kind]
+    if kind in _WRITTEN_BY_HAND:
+        record = step(record, dropped)
     elif _format_of(record) < FORMAT:
-        steps: dict[Kind, _Step] = {
-            "edit": migrate_edit,
-            "job": migrate_job,
-            "ticket": partial(migrate_ticket, models=models),
-            "draft": partial(migrate_draft, models=models),
-        }
-        record = steps[kind](record, dropped) | {"format": FORMAT}
+        record = step(record, dropped) | {"format": FORMAT}
     return Migrated(record, tuple(dict.fromkeys(dropped)))
 
 
@@ -79,7 +80,7 @@ def dropped_notes(names: Sequence[str]) -> list[Message]:
 
 
 def refuse_newer(record: object, path: Path) -> None:
-    """Refuse the content of a file if its format is of a later release."""
+    """Raise an error if a record has the format of a later release."""
     if (version := _format_of(record)) > FORMAT:
         raise NewerFormatError(
             "{file} has format {found}, and this soundini reads up to {known}; it stays as it is, so update soundini",
@@ -97,13 +98,13 @@ def is_outdated(path: Path) -> bool:
 
 
 def write_record(path: Path, text: str) -> None:
-    """Replace a record at once. One of an earlier format is first copied to a file beside it."""
+    """Replace a stored record atomically. One of an earlier format is first copied to a backup beside it."""
     if is_outdated(path):
         write_durably(path.with_suffix(ORIGINAL), path.read_bytes())
     write_durably(path, text.encode())
 
 
 def _format_of(record: Any) -> int:
-    """Take a record that states none for the first. Edits and jobs state theirs since 3, tickets and drafts since 4."""
+    """Return a record's format, or 1 if it states none. Edits and jobs state theirs since 3, tickets and drafts since 4."""
     version = record.get("format") if isinstance(record, dict) else None
     return version if isinstance(version, int) else 1

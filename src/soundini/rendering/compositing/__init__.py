@@ -1,1 +1,1 @@
-"""Lay pictures into the footage, where the staging says that they go. This needs no torch."""
+"""Composite sampled pictures and materials into the frames, where ``placement/`` says that they go. This needs no torch."""

@@ -1,7 +1,7 @@
-"""The last step of every pass, which joins an edit to the footage.
+"""Join an edit to the footage. This is the last step of every pass, whether it draws, paints or samples.
 
-Effects, materials and sampling all work on a picture without a fade, and hand in their :class:`EditLayer`. Here it gets the
-grain and the sharpness of the footage, its fade and its tones; goes behind what stands in front; and stays between the bars.
+An edit is made on the *stage*: the frame without its black bars, its camera roll and its fade. The compositor gives the edit
+the grain, sharpness, fade and tones of the footage, and puts back the figures that stand in front.
 """
 
 from collections import deque
@@ -23,31 +23,24 @@ from soundini.scene.footage import Seen
 from soundini.scene.stage import FAINTEST, Stage
 from soundini.scene.stock import Stock
 
-MOVED_DETAIL = 1.5
-"""Change of the fine structure, in grey levels, from which a place counts as moved."""
-LIGHT_SIDE = 128
-"""Longer side in pixels at which the light of an edit is measured."""
-LIGHT_REACH = 0.12
-"""Deviation of the blur of that light, as a fraction of that side."""
-GAINS = (0.1, 1.1)
-"""Least and largest factor by which it changes the brightness of what stands in front. More would burn a face out."""
-CAST = 0.08
-"""Most by which the logarithm of one channel's factor differs from that. What is kept keeps its colours."""
-SURVIVING = (0.6, 0.9)
-"""Fraction of a place's structure that must outlast an edit for the place to count as lit, and not covered."""
-ENOUGH_LIT = (0.02, 0.15)
-"""Fractions of the measured area between which such places come to set the light."""
-COVERED = (2, 24)
-"""Change in grey levels between which the background of a soft edge counts as replaced."""
+_MOVED_DETAIL = 1.5  # change of fine detail, in grey levels, from which a pixel counts as moved
+_LIGHT_SIDE = 128  # longer side in pixels at which an edit's change of light is measured
+_LIGHT_BLUR = 0.12  # deviation of the blur of that change, as a share of that side
+_GAIN_RANGE = (0.1, 1.1)  # on the brightness of what stands in front; more would burn a face out
+_MAX_COLOUR_CAST = 0.08  # difference of one channel's log gain from that of the brightness
+_LIT_STRUCTURE = (0.6, 0.9)
+"""Shares of its local structure between which a pixel comes to count as only lit by an edit, and not covered."""
+_LIT_AREA = (0.02, 0.15)  # shares of the frame between which such pixels come to set the light
+_REPLACED_CHANGE = (2, 24)  # grey levels between which a soft edge's background counts as replaced
 
 
 @dataclass(frozen=True, eq=False)
 class Staged:
-    """A frame as an edit sees it. All pictures are ``uint8``.
+    """A frame as an edit sees it. All images are ``uint8``.
 
     Args:
-        fitted: what is between its bars, at the size of the edit.
-        picture: the same, level and without its fade.
+        fitted: the frame between its bars, at the size of the edit.
+        picture: the same without its roll and its fade.
     """
 
     frame: np.ndarray
@@ -62,12 +55,13 @@ class Staged:
 
 @dataclass(frozen=True, eq=False)
 class EditLayer:
-    """A staged picture with an edit in it.
+    """The result of an edit, on the stage.
 
     Args:
-        opacity: with which it is shown, in the pixels between the bars; None shows all that it has changed.
-        cover: where it may have replaced the picture, likewise, if that is known.
-        moves: whether it displaces much of the picture.
+        below: the frame before the edit.
+        opacity: of the edit, in the pixels between the bars. None shows all that the edit has changed.
+        cover: where the edit may have replaced the footage, in the same pixels; 0 if that is unknown.
+        moves: whether the edit displaces much of the frame, as an earthquake does.
     """
 
     below: Staged
@@ -82,10 +76,10 @@ class Compositor:
     """Joins the layers of one pass to one frame.
 
     Args:
-        cue: the cue sheet of that frame alone.
-        filmed: the staged source, whose grain, sharpness and levels a layer gets; None leaves a layer its own.
-        front: see :class:`~soundini.rendering.compositing.stream.Frame`.
-        pan: the kernel of the footage's motion blur, which a layer gets too. Surfaces bring their own.
+        cue: the frame's own row of the cue sheet.
+        filmed: the staged source, whose grain, sharpness and levels a layer gets. With None, a layer keeps its own.
+        front: the alpha of what stands in front of the edit.
+        pan: the kernel of the footage's motion blur, which a layer gets too. Surfaces apply it themselves.
     """
 
     stage: Stage
@@ -96,9 +90,9 @@ class Compositor:
     pan: np.ndarray | None = None
 
     def composite(self, layer: EditLayer) -> np.ndarray:
-        """Return the frame below a layer, with the layer in it."""
+        """Return the whole frame with the layer in it."""
         stage, below = self.stage, layer.below
-        edited = stage.put_back(self._like_the_stock(layer), below.picture, below.fitted)
+        edited = stage.put_back(self._matched_to_footage(layer), below.picture, below.fitted)
         if keeps_tones(self.cue, self.recipe):
             edited = in_tones(below.fitted, edited, self.cue.tones[0])
         source = stage.inside(below.frame)
@@ -115,7 +109,7 @@ class Compositor:
     def _stock(self) -> Stock | None:
         return None if self.filmed is None else Stock.of(self.filmed)
 
-    def _like_the_stock(self, layer: EditLayer) -> np.ndarray:
+    def _matched_to_footage(self, layer: EditLayer) -> np.ndarray:
         if self._stock is None:
             return layer.picture
         below, time = layer.below.picture, float(self.cue.times[0])
@@ -132,17 +126,17 @@ class Compositor:
 def composited(
     stream: Stream, edit: Callable[[Stream], Stream], cues: Cues, recipe: Recipe, *, is_filmed: bool
 ) -> Stream:
-    """Let a way that works on whole frames edit them without their fades, and composite what it changes.
+    """Run an edit of whole frames on frames without their fades, and composite what it changes.
 
     Args:
-        is_filmed: whether that gets the grain, the sharpness and the levels of the footage.
+        is_filmed: whether the changes get the grain, the sharpness and the levels of the footage.
     """
     waiting: deque[Frame] = deque()
 
     def unfaded() -> Stream:
         for item in stream:
             if isinstance(item, Frame):
-                waiting.append(replace(item, mask=np.empty(0)))  # which is large, and comes back
+                waiting.append(replace(item, mask=np.empty(0)))  # the edit hands it back
                 item = _unfaded(replace(item, hidden=None))
             yield item
 
@@ -152,7 +146,7 @@ def composited(
             yield item
             continue
         frame, row = replace(waiting.popleft(), mask=item.mask), next(rows)
-        stage = _upright(frame.seen.stage)
+        stage = replace(frame.seen.stage, roll=0.0, room=1.0)  # whole frames are not levelled
         if item.edited is item.source or stage.shown < FAINTEST:
             yield frame
             continue
@@ -166,10 +160,6 @@ def composited(
         yield replace(frame, edited=edited).hiding_more(item.hidden, front)
 
 
-def _upright(stage: Stage) -> Stage:
-    return replace(stage, roll=0.0, room=1.0)
-
-
 def _unfaded(frame: Frame) -> Frame:
     stage = frame.seen.stage
     if stage.shown == 1:
@@ -181,12 +171,12 @@ def _unfaded(frame: Frame) -> Frame:
 
 
 def _changed(source: np.ndarray, edited: np.ndarray) -> np.ndarray:
-    """Return a mask that is above 0 where two pictures differ."""
+    """Return a mask that is above 0 where two images differ."""
     return grey(cv2.compare(source, edited, cv2.CMP_NE))
 
 
 def _blend(source: np.ndarray, edited: np.ndarray, weight: np.ndarray) -> np.ndarray:
-    """Cross-fade from a picture to its edit. Where the weight is 0, the bytes are the source's."""
+    """Cross-fade from an image to its edit. Where the weight is 0, the bytes are the source's."""
     return edited if weight.min() >= 1 else cv2.blendLinear(edited, source, weight, 1 - weight)
 
 
@@ -198,42 +188,43 @@ def _behind(
         return edited
     figure, below, alpha = source[box], edited[box], front[box]
     change = cv2.blur(grey(cv2.absdiff(figure, below)), (5, 5))
-    pure = np.multiply(figure, np.float32(1 / 255))
-    decontaminate(pure, alpha, (1 - alpha) * smoothstep(change, *COVERED))
-    gain = cv2.resize(_light(source, edited, (1 - front) * (1 - cover)), front.shape[::-1])
-    lit = cv2.multiply(pure, gain[box], scale=255, dtype=cv2.CV_8U)
+    foreground = np.multiply(figure, np.float32(1 / 255))
+    decontaminate(foreground, alpha, (1 - alpha) * smoothstep(change, *_REPLACED_CHANGE))
+    gain = cv2.resize(_measure_gain(source, edited, (1 - front) * (1 - cover)), front.shape[::-1])
+    lit = cv2.multiply(foreground, gain[box], scale=255, dtype=cv2.CV_8U)
     result = edited.copy()
     cv2.copyTo(_blend(below, lit, alpha), _changed(figure, below), result[box])
     return result
 
 
-def _light(source: np.ndarray, edited: np.ndarray, measured: np.ndarray) -> np.ndarray:
-    """Return the smooth factor by which an edit changes each channel, as it is seen in some places, ``[h, w, 3]``.
+def _measure_gain(source: np.ndarray, edited: np.ndarray, background: np.ndarray) -> np.ndarray:
+    """Return the smooth factor by which an edit changes the light of the background in each channel, ``[h, w, 3]``.
 
-    Light leaves the structure of a picture as it is. Where that is gone, the edit covers the picture and says nothing.
+    Light leaves the structure of an image as it is. Where the structure is gone, the edit covers the background, and tells
+    nothing about its light.
     """
-    old, new = (np.log(fit_within(x, LIGHT_SIDE) + np.float32(6)) for x in (source, edited))
-    measured = fit_within(measured, LIGHT_SIDE) ** 4
+    old, new = (np.log(fit_within(x, _LIGHT_SIDE) + np.float32(6)) for x in (source, edited))
+    background = fit_within(background, _LIGHT_SIDE) ** 4
     before, after = (grey(x) - cv2.blur(grey(x), (5, 5)) for x in (old, new))
-    shared, *each = (
+    covariance, *variances = (
         cv2.blur(x, (5, 5)) for x in (before * after, np.square(before), np.square(after))
     )
-    weight = measured * smoothstep(shared / (np.maximum(*each) + 1e-4), *SURVIVING)
-    sureness = float(smoothstep(weight.sum() / (measured.sum() + 1), *ENOUGH_LIT))
-    change, weight = (fit_within(x, LIGHT_SIDE // 4) for x in (scale(new - old, weight), weight))
-    # Far from all such places, their mean counts.
-    mean, reach = change.sum((0, 1)) / (weight.sum() + 1e-6), LIGHT_REACH * max(weight.shape)
-    local = scale(blur(change, reach) + np.float32(1e-3) * mean, 1 / (blur(weight, reach) + 1e-3))
+    weight = background * smoothstep(covariance / (np.maximum(*variances) + 1e-4), *_LIT_STRUCTURE)
+    confidence = float(smoothstep(weight.sum() / (background.sum() + 1), *_LIT_AREA))
+    change, weight = (fit_within(x, _LIGHT_SIDE // 4) for x in (scale(new - old, weight), weight))
+    # Far from all lit pixels, their mean counts.
+    mean, sigma = change.sum((0, 1)) / (weight.sum() + 1e-6), _LIGHT_BLUR * max(weight.shape)
+    local = scale(blur(change, sigma) + np.float32(1e-3) * mean, 1 / (blur(weight, sigma) + 1e-3))
     brightness = grey(local)[..., None]
-    cast = CAST * np.tanh((local - brightness) / CAST)
-    return np.exp(sureness * (brightness.clip(*np.log(GAINS, dtype=np.float32)) + cast))
+    cast = _MAX_COLOUR_CAST * np.tanh((local - brightness) / _MAX_COLOUR_CAST)
+    return np.exp(confidence * (brightness.clip(*np.log(_GAIN_RANGE, dtype=np.float32)) + cast))
 
 
 def _without_moved_detail(frame: np.ndarray, before: np.ndarray, after: np.ndarray) -> np.ndarray:
-    """Remove the frame's finest detail where an effect has moved the picture. It would stay behind as a ghost."""
+    """Remove the frame's finest detail where an effect has moved the image. The detail would stay behind as a ghost."""
     size = frame.shape[1::-1]
     change = grey(after).astype(np.float32) - grey(before)
-    moved = cv2.blur(np.abs(change - cv2.blur(change, (3, 3))), (5, 5)) / MOVED_DETAIL
+    moved = cv2.blur(np.abs(change - cv2.blur(change, (3, 3))), (5, 5)) / _MOVED_DETAIL
     soft = cv2.resize(before, size, interpolation=cv2.INTER_CUBIC)
     return _blend(frame, soft, cv2.resize(np.minimum(moved, 1), size))
 

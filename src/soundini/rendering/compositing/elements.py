@@ -1,10 +1,13 @@
-"""Where the pipeline's flames and explosions stand, and how their pictures are laid there."""
+"""The two kinds of sampled sprite, flames and the cloud of an explosion: how large each is, and how its layer is made.
+
+Both implement :class:`.sprites.Element`. The sampler crops the frame to a sprite's *extent*, and samples the sound's picture
+in that crop. An edit *spills* if it may reach beyond its region.
+"""
 
 import math
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Any
 
 import cv2
 import numpy as np
@@ -28,21 +31,18 @@ from soundini.rendering.placement.sites import Site
 from soundini.scene.stock import defocus_of
 
 FILLED = 0.87
-"""About the share of its crop's sides that a fire or an explosion fills. A larger one would show the edges."""
-_BLAST, _DRIFT = 1.5, 0.08
-"""Factor by which an explosion is higher than the fire that it comes from, and the share by which smoke grows in a second."""
-_ABOVE = 0.55
-"""How far its crop may reach above the frame, in frame heights. The fireball fills only the lower part of the crop."""
-_FORESIGHT, _IN_VIEW = 1.5, (0.2, 0.8)
-"""Seconds for which an explosion looks ahead along a pan, and the shares of the frame's width between which it stays."""
-_LOWER = 0.6
-"""Exponent of the amount in the height of a fire or a cloud. The rest of it narrows them."""
-_TURBULENCE = 0.05
-"""How far noise warps the rim of a cloud, as a share of its height."""
-_RESHAPING = 0.35
-"""How far noise warps the tips of each copy of a fire, as a share of its height."""
-_FLASH, _GLARE = 0.09, np.array([1.3, 1.05, 0.7], np.float32)
-"""Seconds in which the flash of a bang falls to a third, and its colour."""
+"""About the share of its crop's sides that a fire or an explosion fills. A larger one would show the crop's edges."""
+_BLAST_GROWTH = 1.5  # factor by which an explosion is higher than the fire that it comes from
+_SMOKE_GROWTH = 0.08  # share by which smoke grows in a second
+_MAX_ABOVE_FRAME = 0.55
+"""Of an explosion's crop, in frame heights; the fireball fills its lower part."""
+_PAN_LOOKAHEAD_SECONDS = 1.5
+_CLOUD_X_RANGE = (0.2, 0.8)  # shares of the frame's width between which a cloud stays
+_HEIGHT_EXPONENT = 0.6  # of the amount in a sprite's height; the rest of the amount narrows it
+_CLOUD_WARP = 0.05  # how far noise warps the rim of a cloud, as a share of its height
+_FLAME_WARP = 0.35  # the same for the tips of each further fire
+_FLASH_SECONDS = 0.09  # in which the flash of an explosion falls to a third
+_FLASH_COLOUR = np.array([1.3, 1.05, 0.7], np.float32)
 
 
 @dataclass
@@ -50,45 +50,51 @@ class Flames:
     """Flames that were sampled at their size and with their motion, so the compositor adds neither.
 
     Args:
-        explodes: the share of an explosion in each frame of the current window, by its number.
-        is_wall: whether they rise behind the figures, across the whole frame.
+        explodes: how far the fire is an explosion in each frame of the current window, 0 to 1, by the frame's number.
+        is_wall: whether the flames rise behind the figures, across the whole frame.
     """
 
     explodes: Mapping[int, float]
     is_wall: bool = False
 
     def update(self, at: CuedFrame, sprites: Sprites) -> None:
-        track_fires(at, sprites, further := _further_fires(at))
-        if len(further) > 1:  # the first is laid over the others
+        further = _further_fires(at)
+        track_fires(at, sprites, further)
+        if len(further) > 1:  # the first sprite is laid over the others, so it must be the nearest
             sprites.active.sort(key=lambda each: -each.site.y)
 
     def extent(self, at: CuedFrame, sprite: Sprite) -> Spot:
-        flames, share = self._extent(at, sprite), self._explodes(at)
+        flames, share = self._flame_extent(at, sprite), self._explosion_share(at)
         if not (share and at.placement.spills):
             return flames
-        height = max(flames.height, min(_BLAST * flames.height, flames.row + _ABOVE))
-        more, wider = share * (height - flames.height), share * max(0, 1.1 * height - flames.width)
+        height = max(
+            flames.height, min(_BLAST_GROWTH * flames.height, flames.row + _MAX_ABOVE_FRAME)
+        )
+        higher, wider = (
+            share * (height - flames.height),
+            share * max(0, 1.1 * height - flames.width),
+        )
         return Spot(
-            flames.row + 0.1 * more, flames.column, flames.height + more, flames.width + wider
+            flames.row + 0.1 * higher, flames.column, flames.height + higher, flames.width + wider
         )
 
-    def _explodes(self, at: CuedFrame) -> float:
-        """Return the share of an explosion. The last one holds while the next sound fades in."""
+    def _explosion_share(self, at: CuedFrame) -> float:
+        """Return how far the fire is an explosion. The last value holds while the next sound fades in."""
         return self.explodes[min(at.number, max(self.explodes))]
 
-    def _extent(self, at: CuedFrame, sprite: Sprite) -> Spot:
+    def _flame_extent(self, at: CuedFrame, sprite: Sprite) -> Spot:
         spot = sprite.spot_at(at)
         # The mask would cut a larger fire off.
         if at.placement.is_given and not at.placement.spills:
             return replace(spot, height=1.35 * spot.height, width=1.15 * spot.width)
-        if self.is_wall:  # which no head can hide
+        if self.is_wall:  # it spans the frame, so that a head cannot hide it
             aspect = at.scene.size[1] / at.scene.size[0]
             size = flame_size(at)
             return Spot(1 + 0.1 * size, aspect / 2, 1.2 * size, 1.2 * aspect)
         height = 1.45 * spot.height
         foot, effect = spot.row + 0.07 * height, at.placement.recipe.effect
         if not (at.placement.is_given or effect.place):
-            # Without ground to stand on, flames come from below the picture.
+            # Without ground to stand on, flames come from below the frame.
             lower = at.scene.close_up * max(0, 1 + 0.2 * height - foot)
             foot, height = foot + lower, height + lower
         return Spot(foot, spot.column, height, max(spot.width + 0.2 * height, 0.6 * height))
@@ -96,10 +102,10 @@ class Flames:
     def layer(self, at: CuedFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
         layer = np.zeros((*at.scene.size, 4), np.float32)
         layer[..., 3] = char_ground(at.scene, sprite.spot_at(at), sprite.size * at.amount)
-        extent = _lessened(self.extent(at, sprite), sprite, at, is_wall=self.is_wall)
-        explodes = self._explodes(at)
+        extent = _shrunk_to_amount(self.extent(at, sprite), sprite, at, is_wall=self.is_wall)
+        explodes = self._explosion_share(at)
         picture = picture[:, :: -1 if sprite.number % 2 else 1].copy()
-        bend = _turbulence(at, at.age, explodes) if explodes else reshaping(at, sprite.number)
+        bend = _cloud_warp(at, at.age, explodes) if explodes else reshaping(at, sprite.number)
         lay_over(layer, picture, extent, bend)
         if not explodes:
             add_sparks(layer, at, extent, sprite.number)
@@ -111,18 +117,19 @@ class Cloud:
     """An explosion whose growth was sampled, so the compositor does not scale it."""
 
     def update(self, at: CuedFrame, sprites: Sprites) -> None:
-        """Keep a cloud that chooses its own place in view: it bursts ahead of a pan, and its smoke drifts with the camera."""
+        """Track the clouds, and keep in view those that the user has not placed: they burst ahead of a pan."""
         count, placement = sprites.count, at.placement
         track_explosions(at, sprites)
+        is_new = sprites.count > count
         if placement.is_given and sprites.active:
-            _burst_in_all_pieces(at, sprites, is_new=sprites.count > count)
+            _burst_in_all_pieces(at, sprites, is_new=is_new)
         effect = placement.recipe.effect
-        is_put = placement.is_given or effect.place or placement.region.added is not None
-        if is_put or not placement.spills:
+        is_placed_by_user = placement.is_given or effect.place or placement.region.added is not None
+        if is_placed_by_user or not placement.spills:
             return
         for cloud in sprites.active:
-            x = cloud.site.x - (_pan_ahead(at, cloud.site) / 2 if sprites.count > count else 0)
-            cloud.site = replace(cloud.site, x=min(max(x, _IN_VIEW[0]), _IN_VIEW[1]))
+            x = cloud.site.x - (_pan_ahead(at, cloud.site) / 2 if is_new else 0)
+            cloud.site = replace(cloud.site, x=min(max(x, _CLOUD_X_RANGE[0]), _CLOUD_X_RANGE[1]))
 
     def extent(self, at: CuedFrame, sprite: Sprite) -> Spot:
         spot = sprite.spot_at(at)
@@ -130,23 +137,27 @@ class Cloud:
         # Smoke needs room to rise.
         if at.placement.spills:
             height = min(1.4 * max(spot.height, 0.7 * spot.width), spot.row + 0.4)
-            height *= 1 + _DRIFT * min(sprite.age, 4)
+            height *= 1 + _SMOKE_GROWTH * min(sprite.age, 4)
         return Spot(spot.row + 0.1 * height, spot.column, height, 1.1 * height)
 
     def layer(self, at: CuedFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
         layer = np.zeros((*at.scene.size, 4), np.float32)
-        extent = _lessened(self.extent(at, sprite), sprite, at)
-        lay_over(layer, picture, extent, _turbulence(at, sprite.age))
+        extent = _shrunk_to_amount(self.extent(at, sprite), sprite, at)
+        lay_over(layer, picture, extent, _cloud_warp(at, sprite.age))
         add_flash(layer, at, extent, sprite.age)
         return sprite.opacity * _defocused(layer, at)
 
 
-def _lessened(extent: Spot, sprite: Sprite, at: CuedFrame, *, is_wall: bool = False) -> Spot:
-    """Shrink the extent of a sprite to the share of its area that the amount leaves. It stays on its foot."""
-    lower = at.amount ** (1 if is_wall else _LOWER)
+def _shrunk_to_amount(
+    extent: Spot, sprite: Sprite, at: CuedFrame, *, is_wall: bool = False
+) -> Spot:
+    """Shrink the area of a sprite's extent by ``effect.amount``. Its foot stays in place."""
+    height_factor = at.amount ** (1 if is_wall else _HEIGHT_EXPONENT)
     foot = 1 if is_wall else min(extent.row, sprite.spot_at(at).row)
-    row = extent.row - (1 - lower) * (extent.row - foot)
-    return Spot(row, extent.column, lower * extent.height, at.amount / lower * extent.width)
+    row = extent.row - (1 - height_factor) * (extent.row - foot)
+    return Spot(
+        row, extent.column, height_factor * extent.height, at.amount / height_factor * extent.width
+    )
 
 
 def _burst_in_all_pieces(at: CuedFrame, sprites: Sprites, *, is_new: bool) -> None:
@@ -161,36 +172,38 @@ def _burst_in_all_pieces(at: CuedFrame, sprites: Sprites, *, is_new: bool) -> No
 
 
 def _pan_ahead(at: CuedFrame, site: Site) -> float:
-    """Return how far the camera will carry a site to the right while it burns, as a share of the frame's width."""
-    frames = round(_FORESIGHT / max(float(at.cue.durations[0]), 1e-3))
+    """Return how far the camera will soon carry a site to the right, as a share of the frame's width."""
+    frames = round(_PAN_LOOKAHEAD_SECONDS / max(float(at.cue.durations[0]), 1e-3))
     later = min(at.number + frames, at.placement.frames[-1])
     return at.placement.carry(site, at.number, later).x - site.x
 
 
-def _turbulence(at: CuedFrame, age: float, amount: float = 1.0) -> Bend:
-    """Fray the outline of a cloud with eddies that rise. The billows from which it is sampled are round."""
+def _cloud_warp(at: CuedFrame, age: float, amount: float = 1.0) -> Bend:
+    """Return a warp that frays the outline of a cloud with rising eddies. It is sampled from round billows."""
 
     def bend(rows: np.ndarray, columns: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-        reach = amount * _TURBULENCE * smoothstep(np.hypot(rows - 0.65, columns - 0.5), 0.05, 0.3)
-        down, across = _displacements(at, rows + 0.15 * age, columns, 0.06, octaves=3)
-        return rows + reach * down, columns + reach * across
+        amplitude = (
+            amount * _CLOUD_WARP * smoothstep(np.hypot(rows - 0.65, columns - 0.5), 0.05, 0.3)
+        )
+        down, across = _noise_pair(at, rows + 0.15 * age, columns, 0.06, octaves=3)
+        return rows + amplitude * down, columns + amplitude * across
 
     return bend
 
 
 def reshaping(at: CuedFrame, number: int) -> Bend | None:
-    """Give each further fire an outline of its own. All of them show one picture."""
+    """Return a warp that gives fire ``number`` its own outline, since all show one image. Fire 0 is not warped."""
     if not number:
         return None
 
     def bend(rows: np.ndarray, columns: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-        down, across = _displacements(at, rows + number, columns, 0.45, octaves=1)
-        return rows + _RESHAPING * (1.15 - rows) * down, columns + 0.5 * _RESHAPING * across
+        down, across = _noise_pair(at, rows + number, columns, 0.45, octaves=1)
+        return rows + _FLAME_WARP * (1.15 - rows) * down, columns + 0.5 * _FLAME_WARP * across
 
     return bend
 
 
-def _displacements(
+def _noise_pair(
     at: CuedFrame, rows: np.ndarray, columns: np.ndarray, cell: float, *, octaves: int
 ) -> list[np.ndarray]:
     """Read two fields of noise around 0. Unlike the scene's own noise, they do not move with the camera."""
@@ -203,24 +216,20 @@ def flame_size(at: CuedFrame) -> float:
     return getattr(fire.read_settings(at.placement.recipe.effect.settings), "size", 1.0)
 
 
-def _own_sites(at: CuedFrame) -> Mapping[str, Any]:
-    return at.placement.lay_out([fire])[at.placement.frames.index(at.number)].sites[fire.name]
-
-
 def _further_fires(at: CuedFrame) -> list[Site]:
-    """Return the sites on the ground that are in sight or near it. In a pan, the next fire enters as the last one leaves."""
+    """Return the drawn fire's sites on the ground that are in view or near it. In a pan, one enters as another leaves."""
     if at.placement.is_given:
         return []
-    shot, frame = at.placement.shot.level, at.placement.frames.index(at.number)
-    sites = (FireSite(**each) for each in _own_sites(at)["ground"])
+    shot, frame = at.placement.shot.level, at.number_in_shot
+    stored = at.placement.lay_out([fire])[frame].sites[fire.name]["ground"]
+    sites = (FireSite(**each) for each in stored)
     spots = (replace(x.spot, height=flame_size(at) * x.height) for x in sites if x.is_near)
-    return [
-        Site.from_stage(shot, frame, x, x.row) for x in spots if -1 < x.column < shot.aspect + 1
-    ]
+    in_view = (spot for spot in spots if -1 < spot.column < shot.aspect + 1)
+    return [Site.from_stage(shot, frame, spot, spot.row) for spot in in_view]
 
 
 def add_sparks(layer: np.ndarray, at: CuedFrame, extent: Spot, number: int = 0) -> None:
-    """Draw the sparks of a fire into a layer. Each further fire has a number, and throws others."""
+    """Draw the sparks of a fire into a layer. Each ``number`` of a fire gives other sparks."""
     if at.push is None:
         return
     rows, onsets = len(layer), at.push.onsets[0] + (0, 0, number)
@@ -231,19 +240,18 @@ def add_sparks(layer: np.ndarray, at: CuedFrame, extent: Spot, number: int = 0) 
 
 
 def add_flash(layer: np.ndarray, at: CuedFrame, extent: Spot, age: float) -> None:
-    """Draw the glare of a bang into a layer. It reaches far beyond the crop that is sampled."""
-    if age > 5 * _FLASH:
+    """Draw the glare of an explosion into a layer, ``age`` seconds after its onset. It reaches far beyond the crop."""
+    if age > 5 * _FLASH_SECONDS:
         return
     rows, columns = (each / at.scene.size[0] for each in at.scene.coarse_grid)
-    away = (
-        np.hypot(rows - extent.row + 0.22 * extent.height, columns - extent.column) / extent.height
-    )
-    glare = at.amount * at.peak * math.exp(-age / _FLASH) / (1 + (away / 0.2) ** 2)
-    layer[..., :3] += tint(cv2.resize(glare.astype(np.float32), layer.shape[1::-1]), _GLARE)
+    distance = np.hypot(rows - extent.row + 0.22 * extent.height, columns - extent.column)
+    distance /= extent.height
+    glare = at.amount * at.peak * math.exp(-age / _FLASH_SECONDS) / (1 + (distance / 0.2) ** 2)
+    layer[..., :3] += tint(cv2.resize(glare.astype(np.float32), layer.shape[1::-1]), _FLASH_COLOUR)
 
 
 def _defocused(layer: np.ndarray, at: CuedFrame) -> np.ndarray:
-    """Blur a layer like the background, unless the user has put it somewhere else."""
+    """Blur a layer as much as the background is out of focus, unless the user has chosen the region."""
     if at.placement.is_given:
         return layer
     sigma = defocus_of(grey(at.scene.picture), 1 - at.scene.layers.front)

@@ -1,4 +1,7 @@
-"""Let what stands on a new surface sink into it. These feet are all that a surface covers beyond its mask."""
+"""Let figures and things sink a little into water or grass that replaces the filmed ground.
+
+Their feet are all that a surface covers beyond its mask. :mod:`.surface` uses this; in a world, :mod:`.standing` does the job.
+"""
 
 from dataclasses import dataclass
 from functools import cached_property
@@ -8,33 +11,35 @@ import numpy as np
 
 from soundini.kit.scene import Scene
 from soundini.kit.water import WADE, submerged
-from soundini.rendering.compositing.backdrop import Backdrop
+from soundini.rendering.compositing.placed_frame import PlacedFrame
 
-_LAPPING = 0.008
-"""How far a surface climbs a wall, in picture heights. It has no breakers, so any step in its edge would show."""
-_ON_TABLE = 0.04
-"""The same on a tabletop, where cups are as wide as a wall is elsewhere."""
-_OUTLINE = 0.008
-"""Width of a matte's soft edge below a foot, in picture heights. In pixels, it grows with the size of the picture."""
+_WALL_DEPTH = 0.008
+"""How far a surface climbs a wall, in frame heights. It has no breakers, so any step in its edge would show."""
+_WALL_DEPTH_ON_TABLE = 0.04  # on a tabletop, cups are as wide as a wall is elsewhere
+_SOFT_EDGE = 0.008  # width of a matte's soft edge below a foot, in frame heights
 
 
 @dataclass(frozen=True)
 class Feet:
-    """What can sink into the surface of a scene's matte.
+    """Finds what sinks into a surface that lies on the ground.
 
     Args:
-        contact: see :meth:`~soundini.kit.Scene.contact_with`.
-        reach: the matte, continued upwards as far as anything can sink.
+        contact: the row on which each pixel's thing stands, see :meth:`~soundini.kit.Scene.contact_with`.
+        reach: the scene's matte, extended upwards over all that may sink.
+        wall_depth: how far the surface climbs a wall, in frame heights.
     """
 
     scene: Scene
     contact: np.ndarray
     reach: np.ndarray
-    lapping: float = _LAPPING
+    wall_depth: float = _WALL_DEPTH
 
     @classmethod
-    def of(cls, at: Backdrop, deepest: np.ndarray) -> Feet:
-        """Find the feet, given the largest depth at each row in picture heights. What must not spill keeps to its mask."""
+    def of(cls, at: PlacedFrame, deepest: np.ndarray) -> Feet:
+        """Find the feet, given the surface's largest depth at each row in frame heights.
+
+        Nothing sinks if the edit has to stay inside its mask.
+        """
         scene = at.scene
         height, matte = scene.size[0], scene.matte
         contact = scene.contact_with(matte)
@@ -43,7 +48,7 @@ class Feet:
         above = contact - np.arange(height)[:, None]
         is_low = (above > 0) & (above < height * deepest + 1)
         # Only a hard edge of the matte is the outline of something. A feather is not.
-        below = np.minimum(contact + max(3, round(_OUTLINE * height)), height - 1).astype(np.intp)
+        below = np.minimum(contact + max(3, round(_SOFT_EDGE * height)), height - 1).astype(np.intp)
         solid = np.take_along_axis(matte[:, :: scene.layers.step], below, 0) > 0.75
         # A foot that the frame cuts off has the surface only beside it.
         lowest = matte[-1:, :: scene.layers.step]
@@ -51,24 +56,26 @@ class Feet:
         solid = np.where(contact < height, solid, beside)
         # Single columns that stay dry would hang from a thing like drips.
         solid = cv2.dilate(solid.view(np.uint8), np.ones((3, lowest.size // 40 | 1), np.uint8)) > 0
-        low = cv2.dilate((is_low & solid).astype(np.float32), np.ones((3, 5), np.uint8))
-        low = cv2.resize(low, scene.size[::-1])
-        lapping = _ON_TABLE if at.placement.framing.kind == "tabletop" else _LAPPING
-        return cls(scene, contact, np.maximum(matte, low), lapping)
+        sinking = cv2.dilate((is_low & solid).astype(np.float32), np.ones((3, 5), np.uint8))
+        sinking = cv2.resize(sinking, scene.size[::-1])
+        wall_depth = (
+            _WALL_DEPTH_ON_TABLE if at.placement.framing.kind == "tabletop" else _WALL_DEPTH
+        )
+        return cls(scene, contact, np.maximum(matte, sinking), wall_depth)
 
     def covered(self, depth: np.ndarray, front: np.ndarray) -> np.ndarray:
-        """Return the alpha of the surface in the lowest rows, given its depth there and the alpha of its occluders."""
+        """Return the surface's alpha in the lowest rows, given its depth there and the alpha of the figures in front."""
         rows = np.s_[-len(depth) :]
         free = cv2.min(self.scene.matte[rows], 1 - front)
         sunk = submerged(
-            self.scene, self.contact, seen_rows(self.scene, depth), lapping=self.lapping
+            self.scene, self.contact, _ground_rows(self.scene, depth), lapping=self.wall_depth
         )
         return cv2.max(free, self.reach[rows] * sunk)
 
 
 @dataclass(frozen=True)
 class Waders:
-    """Takes the place of :class:`Feet` in a surface that rises through a scene. There is no floor, so only figures sink."""
+    """Replaces :class:`Feet` for a surface that rises from the frame's bottom. No floor shows, so only figures sink."""
 
     scene: Scene
 
@@ -86,13 +93,16 @@ class Waders:
             cv2.dilate((each[labels] * (labels > 0)).astype(np.float32), np.ones((5, 5)))
             for each in (people.bottom, people.bottom - people.top)
         )
-        own = np.arange(len(depth), dtype=np.float32)[:, None]
-        seen = first + np.minimum(seen_rows(scene, depth), own + WADE * heights)
-        sunk = cv2.resize((seen - soles).clip(0, 1) * (soles > 0), front.shape[::-1])
+        own_rows = np.arange(len(depth), dtype=np.float32)[:, None]
+        ground_rows = first + np.minimum(_ground_rows(scene, depth), own_rows + WADE * heights)
+        sunk = cv2.resize((ground_rows - soles).clip(0, 1) * (soles > 0), front.shape[::-1])
         return cv2.max(cv2.min(scene.matte[rows], 1 - front), self.reach[rows] * sunk)
 
 
-def seen_rows(scene: Scene, depth: np.ndarray) -> np.ndarray:
-    """Return which row of the ground lies below each pixel of a surface, given its depth in picture heights: ``[r, w]``."""
+def _ground_rows(scene: Scene, depth: np.ndarray) -> np.ndarray:
+    """Return which row of the ground lies below each pixel of a surface, given its depth in frame heights.
+
+    Rows count from the first of ``depth``, and only every ``scene.layers.step``-th column is returned.
+    """
     rows = np.arange(len(depth), dtype=np.float32)[:, None]
     return rows + scene.size[0] * cv2.blur(depth, (9, 5))[:, :: scene.layers.step]

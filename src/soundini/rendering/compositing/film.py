@@ -1,4 +1,8 @@
-"""Keep the colours of a monochrome film."""
+"""Make an edit of a monochrome film, such as a black-and-white or sepia one, monochrome too.
+
+The *tones* of a film are its colours at evenly spaced grey levels from black to white, ``[N, 3]``. They are 0 for a colour
+film.
+"""
 
 import cv2
 import numpy as np
@@ -9,20 +13,20 @@ from soundini.rendering.cues.sheet import Cues
 
 
 def keeps_tones(cues: Cues, recipe: Recipe) -> bool:
-    """Return whether effects take the tones of the footage in any of some frames, see ``effect.tones``."""
+    """Return whether an edit takes the film's tones in any frame of the cue sheet, by the setting ``effect.tones``."""
     if recipe.effect.tones != "auto":
         return recipe.effect.tones == "footage"
     return bool(cues.tones.any()) and "color" not in recipe.effect.settings
 
 
 def in_tones(source: np.ndarray, edited: np.ndarray, tones: np.ndarray) -> np.ndarray:
-    """Change only the light of a picture as an edit does, along the colours of a monochrome film from black to white.
+    """Apply only an edit's change of brightness to the source, along the tones of the film.
 
-    A film without such tones gives the mean colour of the picture.
+    A colour film has no tones, so the mean colour of the source is used.
     """
     if not tones.any():
-        usual = source[::8, ::8].mean((0, 1)) + 1
-        tones = np.linspace(0, 255, len(tones))[:, None] * usual / (usual @ LUMA)
+        mean_colour = source[::8, ::8].mean((0, 1)) + 1
+        tones = np.linspace(0, 255, len(tones))[:, None] * mean_colour / (mean_colour @ LUMA)
     levels = np.linspace(0, 255, len(tones))
     table = np.stack([np.interp(np.arange(256), levels, tone) for tone in tones.T], -1)
     table = np.rint(table).astype(np.int16)[None]

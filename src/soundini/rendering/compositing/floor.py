@@ -1,4 +1,8 @@
-"""Lay a ready material on the ground of a place whose sampled picture is its sky or its flames."""
+"""Cover the ground of a place with a ready material, if the sound's picture is the sky or the flames and not the ground.
+
+Positions on the ground are measured in *swatches*, the squares of texture from which a sampled ground would start.
+:mod:`.place` explains places.
+"""
 
 from dataclasses import dataclass
 from functools import cached_property
@@ -9,41 +13,52 @@ import numpy as np
 from soundini.base.pixels import blur, grey, read_lattice
 from soundini.rendering.compositing.billboards import Billboards
 
-_REPEATS = (0.9, 2.2)
-"""Copies of a flat picture in a swatch, across and in depth. The plane of a place is steeper than a true ground."""
-_HILL = 0.33
-"""Distance from a hollow of the ground to the next, in such copies."""
+_COPIES_PER_SWATCH = (0.9, 2.2)
+"""Copies of the texture across and in depth. The plane of a place is steeper than a true ground."""
+_HOLLOW_SPACING = 0.33  # from one hollow of the ground to the next, in copies of the texture
 
 
 @dataclass(frozen=True, eq=False)
 class Floor:
-    """A square picture in [0, 1] that repeats. Each method takes the homography from pixels to swatches, and a size."""
+    """A square texture in [0, 1] that repeats. Each method takes the homography from pixels to swatches, and a size."""
 
-    picture: np.ndarray
+    texture: np.ndarray
 
-    def upright(self, plane: np.ndarray, size: tuple[int, int]) -> np.ndarray:
-        """Show it as plants."""
+    def as_plants(self, plane: np.ndarray, size: tuple[int, int]) -> np.ndarray:
+        """Render the texture as upright billboards."""
         return self._billboards.render(plane, size)
 
-    def flat(self, plane: np.ndarray, size: tuple[int, int]) -> tuple[np.ndarray, np.ndarray]:
-        """Show it as bare ground. Return its brightness around 1, and its height around 0, by which it holds pools or embers."""
+    def as_bare_ground(
+        self, plane: np.ndarray, size: tuple[int, int]
+    ) -> tuple[np.ndarray, np.ndarray]:
+        """Render the texture lying flat.
+
+        Returns:
+            Its brightness around 1, and its height around 0. Pools and embers lie where the height is low.
+        """
         points = np.dstack([*np.indices(size, np.float32)[::-1]])
-        across, along = cv2.split(cv2.perspectiveTransform(points, np.diag([*_REPEATS, 1]) @ plane))
-        side = len(self.picture)
+        across, along = cv2.split(
+            cv2.perspectiveTransform(points, np.diag([*_COPIES_PER_SWATCH, 1]) @ plane)
+        )
+        side = len(self.texture)
         light = read_lattice(self._light, along * side, across * side)
         hills = sum(
             weight * read_lattice(self._hills, along * cells, across * cells)
-            for cells, weight in ((1 / _HILL, 0.8), (2.7 / _HILL, 0.35), (7.1 / _HILL, 0.15))
+            for cells, weight in (
+                (1 / _HOLLOW_SPACING, 0.8),
+                (2.7 / _HOLLOW_SPACING, 0.35),
+                (7.1 / _HOLLOW_SPACING, 0.15),
+            )
         )
         return light, hills + 0.7 * (light - 1)
 
     @cached_property
     def _billboards(self) -> Billboards:
-        return Billboards(self.picture)
+        return Billboards(self.texture)
 
     @cached_property
     def _light(self) -> np.ndarray:
-        light = blur(grey(self.picture), 0.8)  # far away, finer grain would sparkle
+        light = blur(grey(self.texture), 0.8)  # far away, finer grain would sparkle
         return light / light.mean()
 
     @cached_property

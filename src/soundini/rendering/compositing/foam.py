@@ -1,52 +1,51 @@
-"""Whiten water where it meets figures and its banks."""
+"""Add foam to sampled water where it meets figures and banks."""
 
 import cv2
 import numpy as np
 
 from soundini.base.pixels import blend, blur, grey, scale, smoothstep
 
-_AROUND = (0.04, 0.012)
-"""How far foam spreads from a waterline, sideways and down, in picture heights."""
-_COLOUR = np.array([0.9, 0.97, 1], np.float32)
-_BANKS = 0.5
-"""Amount of foam at a bank. At a figure it is 1."""
-_SHADOW = 0.4
-"""By how much a figure darkens the water below it."""
-_CLEAR = 0.3
-"""Share of a leg that shows just below the surface."""
+_FOAM_SPREAD = (0.04, 0.012)  # from a waterline, sideways and down, in frame heights
+_FOAM_COLOUR = np.array([0.9, 0.97, 1], np.float32)
+_FOAM_AT_BANKS = 0.5  # relative to the foam at a figure
+_SHADOW_STRENGTH = 0.4  # share of its light that the water below a figure loses
+_LEG_VISIBILITY = 0.3  # share of a leg that shows just below the surface
 
 
 def add_foam(
-    water: np.ndarray, alpha: np.ndarray, front: np.ndarray, height: int, rough: float
+    water: np.ndarray, alpha: np.ndarray, front: np.ndarray, height: int, roughness: float
 ) -> tuple[np.ndarray, np.ndarray]:
-    """Return the colours and the alpha of water with foam. It is keyed from the water's own ripples, so it moves with them.
+    """Return the colours and the alpha of water with foam. The foam is keyed from the ripples, so it moves with them.
 
     Args:
-        front: the alpha of the figures, with their parts under water.
-        height: of the whole picture.
-        rough: from 0 for calm water to 1.
+        front: the alpha of the figures, including their parts under water.
+        height: of the whole frame in pixels, which sets the size of the foam.
+        roughness: from 0 for calm water to 1.
     """
-    across, down = (height * each for each in _AROUND)
+    across, down = (height * each for each in _FOAM_SPREAD)
     dry, sunk = front * (1 - alpha), smoothstep(front, 0.5, 0.9) * alpha
-    below = _lowered(dry, down)
-    waterline = _spread(sunk * below, across, down)
+    below_dry = _shifted_down(dry, down)
+    waterline = _blur_widely(sunk * below_dry, across, down)
     amount = np.tanh(5 * np.sqrt(waterline.clip(0)))
-    bank = _spread(alpha * _lowered((1 - alpha) * (1 - front), down), down)
+    bank = _blur_widely(alpha * _shifted_down((1 - alpha) * (1 - front), down), down)
     amount = np.maximum(
-        amount, _BANKS * np.tanh(4 * bank) * alpha * (1 - np.tanh(6 * _spread(front, down)))
+        amount,
+        _FOAM_AT_BANKS * np.tanh(4 * bank) * alpha * (1 - np.tanh(6 * _blur_widely(front, down))),
     )
     light = grey(water)
     ripples = blur(light, 0.1 * down) - blur(light, 0.6 * down)
-    ripples /= np.sqrt(_spread(ripples**2, 2 * down) + 1e-6)
-    foam = smoothstep(amount * (0.7 + 0.3 * rough + 0.33 * ripples), 0.1, 1.45)
+    ripples /= np.sqrt(_blur_widely(ripples**2, 2 * down) + 1e-6)
+    foam = smoothstep(amount * (0.7 + 0.3 * roughness + 0.33 * ripples), 0.1, 1.45)
     white = min(0.95, 2.2 * float(np.average(light, weights=alpha + 1e-6)))
-    water = scale(water, 1 - _SHADOW * _spread(_lowered(front, 2 * down), 2 * down))
-    alpha = alpha - _CLEAR * sunk * _spread(below, down)
-    return blend(water, white * _COLOUR, 0.9 * foam), alpha + (1 - alpha) * 0.8 * foam * front
+    water = scale(
+        water, 1 - _SHADOW_STRENGTH * _blur_widely(_shifted_down(front, 2 * down), 2 * down)
+    )
+    alpha = alpha - _LEG_VISIBILITY * sunk * _blur_widely(below_dry, down)
+    return blend(water, white * _FOAM_COLOUR, 0.9 * foam), alpha + (1 - alpha) * 0.8 * foam * front
 
 
-def _spread(field: np.ndarray, across: float, down: float | None = None) -> np.ndarray:
-    """Blur widely, on a grid that is as coarse as the deviations allow."""
+def _blur_widely(field: np.ndarray, across: float, down: float | None = None) -> np.ndarray:
+    """Apply a Gaussian blur with deviations in pixels, on a grid that is as coarse as they allow."""
     size, sigmas = np.array(field.shape[::-1]), np.array([across, down or across])
     coarse = np.ceil(size / np.maximum(1, sigmas / 2)).astype(int)
     x, y = (sigmas * coarse / size).tolist()
@@ -55,5 +54,5 @@ def _spread(field: np.ndarray, across: float, down: float | None = None) -> np.n
     return cv2.resize(cv2.GaussianBlur(small + 1e-12, (0, 0), x, sigmaY=y), size.tolist())
 
 
-def _lowered(field: np.ndarray, rows: float) -> np.ndarray:
+def _shifted_down(field: np.ndarray, rows: float) -> np.ndarray:
     return np.pad(field, ((max(1, round(rows)), 0), (0, 0)), "edge")[: len(field)]

@@ -1,4 +1,7 @@
-"""How much of its place a picture covers. It spreads and recedes behind a ragged front. A cross-fade would show a ghost."""
+"""Bring a sound's picture, such as a sea or a meadow, in and out by a wipe. A cross-fade would show a ghost.
+
+The *front* is the ragged edge of that wipe. It climbs the frame for what lies on the ground, and descends for a sky.
+"""
 
 from dataclasses import replace
 
@@ -14,46 +17,50 @@ from soundini.sound.hearing.looks import is_sky, is_water
 from soundini.sound.hearing.table import Look
 from soundini.sound.track.dynamics import FULL_FROM
 
-COVERED = 0.7
-"""Strength at which a material covers all of a thing."""
-_SIDE = 320
-"""Longer side in pixels at which a front is found."""
-_OPAQUE_CHANGE = (8, 24)
-"""Change in grey levels between which a place counts as covered, and not only lit."""
-_TONGUES, _RELIEF = 0.035, 0.02
-"""How far noise and the bright parts of the picture lead the front, in frame heights."""
-_SOFT, _SOFT_SKY = 0.015, 0.12
-"""Half the width of the front, in frame heights."""
-_SURF = 0.02
-"""Width of the foam along a front of water, in frame heights."""
+COVERED = 0.7  # level of the sound at which a material covers all of a thing
+_WORKING_SIDE = 320  # longer side in pixels at which a front is computed
+_OPAQUE_CHANGE = (8, 24)  # grey levels between which a pixel counts as covered, and not only lit
+_NOISE_LEAD = 0.035  # how far noise moves the front, in frame heights
+_BRIGHTNESS_LEAD = 0.02  # how far bright details appear ahead of it, in frame heights
+_HALF_WIDTH = 0.015  # of the front, in frame heights
+_HALF_WIDTH_IN_SKY = 0.12
+_SURF_WIDTH = 0.02  # of the foam along a front of water, in frame heights
 _OVERLAP = 0.25
-"""Share of its place by which a picture lags behind the one that displaces it, so that no bare ground shows between them."""
+"""Share of its area by which an edit recedes later than the next one spreads, so that no bare ground shows between."""
 
 
 def behind_front(
     frame: Frame, spread: float, displaced: float, *, descends: bool, foams: bool = False
 ) -> Frame:
-    """Show only the part of an edit between two fronts, which climb the frame. Each has passed some share of the edit."""
+    """Show only the part of an edit that lies between two fronts.
+
+    Args:
+        spread: the share of the edit that the first front has revealed.
+        displaced: the share that the second front has taken away again, for the next sound's picture.
+        foams: whether the edit is water, which foams along its front.
+    """
     if spread - displaced >= 1 or frame.edited is frame.source:
         return frame
-    source, edited = (fit_within(x, _SIDE) for x in (frame.source, frame.edited))
+    source, edited = (fit_within(x, _WORKING_SIDE) for x in (frame.source, frame.edited))
     change = blur(cv2.absdiff(source, edited).max(2).astype(np.float32), 2)
     covered = smoothstep(change, *_OPAQUE_CHANGE)
-    order = _order(edited, descends=descends, is_water=foams)
+    order = _arrival_order(edited, descends=descends, is_water=foams)
     if descends and (mattes := frame.seen.mattes):  # a sky only lights the land, however much
         land = frame.seen.in_frame(total_share(mattes.parts, "ground", "water"))
-        covered *= 1 - blur(fit_within(land, _SIDE), 4).clip(0, 1)
+        covered *= 1 - blur(fit_within(land, _WORKING_SIDE), 4).clip(0, 1)
     if frame.hidden is not None:  # foam on a white floor changes little
-        covered = np.maximum(covered, fit_within(frame.hidden, _SIDE))
+        covered = np.maximum(covered, fit_within(frame.hidden, _WORKING_SIDE))
     ranks = order.argsort(None, "stable")
-    passed = np.cumsum((covered * change).flat[ranks] + 1e-6, dtype=float)
-    soft = _SOFT_SKY if descends else _SOFT / (1 + 2 * foams)
+    cumulative_change = np.cumsum((covered * change).flat[ranks] + 1e-6, dtype=float)
+    half_width = _HALF_WIDTH_IN_SKY if descends else _HALF_WIDTH / (1 + 2 * foams)
 
-    def behind(share: float) -> np.ndarray | float:
-        front = np.interp(share * passed[-1], passed, order.flat[ranks]) + soft * (2 * share - 1)
-        return smoothstep(order, front + soft, front - soft) if 0 < share < 1 else share
+    def wipe(share: float) -> np.ndarray | float:
+        front = np.interp(
+            share * cumulative_change[-1], cumulative_change, order.flat[ranks]
+        ) + half_width * (2 * share - 1)
+        return smoothstep(order, front + half_width, front - half_width) if 0 < share < 1 else share
 
-    alpha = behind(spread) - behind(max(0, displaced - _OVERLAP * min(1, 2 - 2 * displaced)))
+    alpha = wipe(spread) - wipe(max(0, displaced - _OVERLAP * min(1, 2 - 2 * displaced)))
     alpha = lerp(spread - displaced, alpha, covered).clip(0, 1).astype(np.float32)
     if foams and frame.hidden is not None:
         frame = _with_surf(frame, alpha)
@@ -62,11 +69,11 @@ def behind_front(
     return replace(frame, edited=edited).hiding_less(alpha)
 
 
-def _with_surf(frame: Frame, behind: np.ndarray) -> Frame:
-    """Whiten water along its front, most on its crests, given a small alpha of what lies behind that."""
+def _with_surf(frame: Frame, shown: np.ndarray) -> Frame:
+    """Whiten water along its front, most on its crests, given a small alpha of the water that shows."""
     assert frame.hidden is not None
     light, size = grey(frame.edited).astype(np.float32), frame.mask.shape[::-1]
-    shallow = cv2.resize(blur(1 - behind, _SURF * len(behind)), size) * frame.hidden
+    shallow = cv2.resize(blur(1 - shown, _SURF_WIDTH * len(shown)), size) * frame.hidden
     crests = (light - blur(light, 0.02 * len(light))) / 40
     foam = 0.9 * smoothstep(2.6 * shallow + np.tanh(crests) * np.sqrt(shallow), 0.25, 1.1)
     white = np.full_like(frame.edited, np.quantile(light[::8, ::8], 0.98))
@@ -74,7 +81,7 @@ def _with_surf(frame: Frame, behind: np.ndarray) -> Frame:
 
 
 def faded(frame: Frame, share: float) -> Frame:
-    """Show less of an edit that only changes the light, or lies far away."""
+    """Cross-fade an edit that only changes the light, or lies far away."""
     if share >= 1:
         return frame
     edited = cv2.addWeighted(frame.edited, share, frame.source, 1 - share, 0)
@@ -86,15 +93,15 @@ def risen(frame: Frame, share: float, *, foams: bool = False) -> Frame:
     return behind_front(frame, share, 0, descends=False, foams=foams)
 
 
-def _order(picture: np.ndarray, *, descends: bool, is_water: bool) -> np.ndarray:
-    """Return how late a front reaches each pixel. Whole flowers come first, but water leaves no islands."""
-    light, (height, width) = grey(picture).astype(np.float32), picture.shape[:2]
+def _arrival_order(image: np.ndarray, *, descends: bool, is_water: bool) -> np.ndarray:
+    """Return how late a front reaches each pixel. Whole flowers appear ahead of it, but water leaves no islands."""
+    light, (height, width) = grey(image).astype(np.float32), image.shape[:2]
     relief = blur(light, 0.006 * height) - blur(light, 0.05 * height)
     knots = np.random.default_rng(0).standard_normal((9, 9), np.float32)
-    tongues = cv2.resize(knots, (width, height), interpolation=cv2.INTER_CUBIC)
+    noise = cv2.resize(knots, (width, height), interpolation=cv2.INTER_CUBIC)
     rows = np.linspace(0, 1 if descends else -1, height, dtype=np.float32)[:, None]
-    lead = _RELIEF * (0.2 if is_water else 1) / (relief.std() + 1e-3)
-    return rows + _TONGUES * tongues - lead * relief
+    lead = _BRIGHTNESS_LEAD * (0.2 if is_water else 1) / (relief.std() + 1e-3)
+    return rows + _NOISE_LEAD * noise - lead * relief
 
 
 def cover_of(at: CuedFrame, look: Look) -> float:

@@ -1,4 +1,7 @@
-"""Lay a picture of light into the scene, where it lights what is near: flames, an explosion or a bolt."""
+"""Build layers of flames and explosions, and composite them into a frame, where they light what is near.
+
+Layers are premultiplied RGBA in floats. :class:`CuedFrame` is what the samplers hand to every function that composites.
+"""
 
 from collections.abc import Callable
 from dataclasses import astuple, dataclass
@@ -6,42 +9,37 @@ from dataclasses import astuple, dataclass
 import cv2
 import numpy as np
 
-from soundini.base.pixels import (
-    add_scaled,
-    blur,
-    scale,
-    screen,
-)
+from soundini.base.pixels import add_scaled, blur, scale, screen
 from soundini.kit.exposure import bloom, lit_by
 from soundini.kit.layout import Spot
 from soundini.kit.scene import Scene
-from soundini.rendering.compositing.backdrop import Backdrop
+from soundini.rendering.compositing.placed_frame import PlacedFrame
 from soundini.sound.track.push import Push
 
-SHINE = 9.0
-BLOOM = 0.5
-"""Light on what is near, in multiples of its own, and the brightness of the halo."""
-BACKLIT = 0.12
-"""Share of that light on a figure in front, whose lit side we do not see."""
-SOOT = 0.4
-"""Share of its light that the scene loses around flames. By day they would look pale without that."""
-GAMMA = 1.25
-"""Exponent that gives flames back the contrast which sampling takes."""
-BOLT_DECAY = 0.07
-"""Seconds in which a bolt falls to a third."""
+GAMMA = 1.25  # exponent that gives flames back the contrast which sampling takes
+BOLT_DECAY = 0.07  # seconds in which a bolt falls to a third
+_LIGHT_GAIN = 9.0  # firelight on what is near, in multiples of the scene's own light
+_BLOOM_STRENGTH = 0.5
+_BACKLIT_SHARE = 0.12  # of the firelight on a figure in front, whose lit side is not seen
+_SOOT = 0.4  # share of its light that the scene loses around flames, or they would look pale by day
 
-Bend = Callable[[np.ndarray, np.ndarray], tuple[np.ndarray, np.ndarray]]
-"""Moves the rows and columns at which a picture is read, in shares of its sides."""
+type Bend = Callable[[np.ndarray, np.ndarray], tuple[np.ndarray, np.ndarray]]
+"""A warp: it moves the rows and columns at which an image is read, in shares of the image's sides."""
 
 
 @dataclass(frozen=True, eq=False)
-class CuedFrame(Backdrop):
-    """A backdrop with the state of the sound at its moment.
+class CuedFrame(PlacedFrame):
+    """A placed frame with the state of the sound at its moment.
 
     Args:
-        seconds: for which what is shown has been moving.
-        level, held, peak, age, push: see :class:`~soundini.sound.track.dynamics.Dynamics`.
-        amount, arrived: see :class:`~soundini.sampling.windows.scene_sampler.SceneSampler`. They must not change a sample.
+        seconds: for which the sound's picture, such as a fire or a sea, has been moving.
+        level: how much of the picture the loudness asks for, 0 to 1.
+        held: the level, held through short pauses.
+        peak: the highest level since the last onset, and ``age`` the seconds since that onset.
+        push: how hard the sound drives the picture's motion, if it does.
+        amount: ``effect.amount``, at most 1.
+        arrived: how far the picture has come in since its sound began, 0 to 1. Neither this nor ``amount`` may change what is
+            sampled, so that a change of them only composites again.
     """
 
     seconds: float
@@ -55,55 +53,48 @@ class CuedFrame(Backdrop):
 
     @property
     def shown(self) -> float:
-        """The share of a picture that does not flare up by itself."""
+        """The share of the picture that shows. Fires use ``amount`` alone, because they flare up by themselves."""
         return self.amount * self.arrived
 
 
-def lay_over(
-    layer: np.ndarray,
-    picture: np.ndarray,
-    spot: Spot,
-    bend: Bend | None = None,
-) -> None:
-    """Lay a picture over a layer in place, with the middle of its foot at a spot. A negative width mirrors it."""
+def lay_over(layer: np.ndarray, image: np.ndarray, spot: Spot, bend: Bend | None = None) -> None:
+    """Lay an image over a layer in place, with the middle of its lower edge at a spot. A negative width mirrors it."""
     row, column, height, width = len(layer) * np.array(astuple(spot)[:4])
+    margin = 0.6 * abs(width)
     top, bottom = np.clip([row - 1.1 * height, row + 1], 0, len(layer)).astype(int)
-    left, right = np.clip(column + abs(width) * np.array([-0.6, 0.6]), 0, layer.shape[1]).astype(
-        int
-    )
+    left, right = np.clip([column - margin, column + margin], 0, layer.shape[1]).astype(int)
     if min(bottom - top, right - left) < 2:
         return
     rows, columns = np.mgrid[top:bottom, left:right].astype(np.float32)
-    rows, columns = (
-        1 + (rows - float(row)) / float(height),
-        0.5 + (columns - float(column)) / float(width),
-    )
+    rows = 1 + (rows - float(row)) / float(height)
+    columns = 0.5 + (columns - float(column)) / float(width)
     if bend is not None:
         rows, columns = bend(rows, columns)
-    picture = blur(picture, 0.4 * (len(picture) / height - 1))
-    seen = cv2.remap(
-        picture, picture.shape[1] * columns, len(picture) * rows, cv2.INTER_CUBIC
-    ).clip(0, None)
+    image = blur(image, 0.4 * (len(image) / height - 1))
+    warped = cv2.remap(image, image.shape[1] * columns, len(image) * rows, cv2.INTER_CUBIC).clip(0)
     below = layer[top:bottom, left:right]
-    below *= 1 - np.minimum(seen[..., 3:], 1)
-    below += seen
+    below *= 1 - np.minimum(warped[..., 3:], 1)
+    below += warped
 
 
 def add_layer(
-    scene: Scene, picture: np.ndarray, layer: np.ndarray, hidden: np.ndarray
+    scene: Scene, image: np.ndarray, layer: np.ndarray, occlusion: np.ndarray
 ) -> np.ndarray:
-    """Composite a layer behind figures. As far as it has a colour, it lights the scene and gets a halo."""
+    """Composite a layer over an image of the scene, behind the alpha ``occlusion``.
+
+    The more saturated the layer is, the more it lights the scene and blooms. So flames do both, and smoke does neither.
+    """
     colours = cv2.cvtColor(layer, cv2.COLOR_RGBA2RGB)
     small = scene.coarse(colours)
     glow = small * np.ptp(small, axis=2, keepdims=True)
     around = 0.5 * blur(glow, 0.05 * len(glow)) + 1.5 * blur(glow, 0.16 * len(glow))
-    front = scene.coarse(hidden)
-    facing = (1 - scene.coarse_parts("sky").clip(0, 1)) * (1 - (1 - BACKLIT) * front)
-    light = SHINE * scale(around, facing)
-    soot = SOOT * np.tanh(3 * blur(glow.max(2), 0.09 * len(glow)))
-    factors = scale(lit_by(scene.coarse(picture), light), 1 - soot * (1 - front))
-    picture = picture * scene.enlarged(factors)
-    picture = add_scaled(scale(colours, 1 - hidden), picture, 1 - layer[..., 3] * (1 - hidden))
-    picture = picture.clip(0, 1)
-    screen(picture, scene.enlarged(BLOOM * bloom(scale(glow, 1 - front))))
-    return picture
+    front = scene.coarse(occlusion)
+    facing = (1 - scene.coarse_parts("sky").clip(0, 1)) * (1 - (1 - _BACKLIT_SHARE) * front)
+    light = _LIGHT_GAIN * scale(around, facing)
+    soot = _SOOT * np.tanh(3 * blur(glow.max(2), 0.09 * len(glow)))
+    factors = scale(lit_by(scene.coarse(image), light), 1 - soot * (1 - front))
+    image = image * scene.enlarged(factors)
+    image = add_scaled(scale(colours, 1 - occlusion), image, 1 - layer[..., 3] * (1 - occlusion))
+    image = image.clip(0, 1)
+    screen(image, scene.enlarged(_BLOOM_STRENGTH * bloom(scale(glow, 1 - front))))
+    return image

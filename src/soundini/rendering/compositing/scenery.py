@@ -1,4 +1,8 @@
-"""The sky and the far land of a place. They are one picture for a whole shot: a drawing, or a sample that starts from it."""
+"""The *scenery* of a place: its sky and its far land, as one panorama for a whole shot.
+
+A *place* replaces the background of a shot; see :mod:`.place`. :mod:`.sets` draws the panorama, and for a place that is in
+focus, the sampler refines that drawing once.
+"""
 
 from dataclasses import dataclass, replace
 from typing import Self
@@ -7,7 +11,7 @@ import cv2
 import numpy as np
 
 from soundini.base.pixels import blend, blur, lerp, smoothstep
-from soundini.rendering.compositing.sets import EmptySet, Land, land_of
+from soundini.rendering.compositing.sets import Land, Landscape, land_of
 from soundini.rendering.placement.vantage import Vantage
 from soundini.sound.hearing.table import Look
 
@@ -19,27 +23,24 @@ PHRASES: dict[Land, str] = {
     "skyline": "forested hills and distant mountains",
     "smoke": "thick billowing smoke lit orange by a wildfire at night",
 }
-"""What each kind of land is sampled by."""
-_NEAR = {"river": 0.24}
-"""How far some kinds reach below the horizon, in shorter sides of the picture. The others need only a margin."""
-_SKYLINE = 0.24
-"""Height of the strip that holds the hills below a sampled sky, likewise."""
-_TAKEN = 0.8
-"""Share of a sample that replaces its drawing. All of it has burnt-out clouds."""
-_SPECKS = 0.75
-"""Share of its finest detail that a sampled sky loses. Guidance leaves specks in what should be smooth."""
+"""The text that guides the sampling of each kind of land."""
+_RIVER_BELOW_HORIZON = 0.24  # how far a river's banks reach, in shorter sides of the frame
+_MARGIN_BELOW_HORIZON = 0.06  # the same for the other kinds of land
+_SKYLINE_HEIGHT = 0.24  # of the strip of hills below a sampled sky, in the same unit
+_SAMPLE_WEIGHT = 0.8  # of a sample against its drawing; the sample alone has burnt-out clouds
+_SKY_SMOOTHING = 0.75  # share of its finest detail that a sampled sky loses; guidance leaves specks
 
 
 @dataclass(frozen=True, eq=False)
 class Scenery:
-    """A panorama. Its fields have one size.
+    """A panorama with three mattes of the same size.
 
     Args:
-        picture: in [0, 1].
-        land: the alpha of all that is neither sky nor open ground.
-        banks: the alpha of all but the open ground.
-        mirrored: how much of its banks open water mirrors.
-        extent: its left and top edge from the middle of the horizon, its width and its height, in picture heights.
+        picture: its colours in [0, 1].
+        land: the alpha of hills and trees.
+        banks: the alpha of all but the open ground or water, so of the land and the sky.
+        mirrored: how strongly open water reflects its banks.
+        extent: its left and top edge from the middle of the horizon, its width and its height, in frame heights.
     """
 
     picture: np.ndarray
@@ -52,30 +53,30 @@ class Scenery:
     def drawn(
         cls, look: Look, vantage: Vantage, size: tuple[int, int], seed: int, *, is_sky: bool
     ) -> Self:
-        """Draw all that a camera will see in its shot.
+        """Draw all that the camera will see in its shot.
 
         Args:
-            is_sky: whether the look is shown in the sky, and the scenery is only the land below it.
+            is_sky: whether the sound is shown in the sky, so that the scenery is only the land below it.
         """
         kind, side = land_of(look, is_sky=is_sky), min(vantage.aspect, 1)
         left, top, width, height = extent = extent_of(kind, vantage)
         rows, columns = np.indices(size, np.float32) + 0.5
-        below, aside = (
-            (top + height * rows / size[0]) / side,
-            (left + width * columns / size[1]) / side,
+        below = (top + height * rows / size[0]) / side
+        aside = (left + width * columns / size[1]) / side
+        drawing = Landscape(below.astype(np.float32), aside.astype(np.float32), seed)
+        return cls(*drawing.draw(kind, look), extent)
+
+    def with_sample(self, sample: np.ndarray) -> Self:
+        """Return the scenery with a sampled image mixed into its drawing."""
+        sample = cv2.resize(sample, self.land.shape[::-1], interpolation=cv2.INTER_AREA)
+        sample = lerp(self.picture, sample, _SAMPLE_WEIGHT)
+        smooth = cv2.bilateralFilter(sample, 7, 0.12, 2)
+        return replace(
+            self, picture=blend(sample, smooth, _SKY_SMOOTHING * (1 - blur(self.land, 2)))
         )
-        drawing = EmptySet(below.astype(np.float32), aside.astype(np.float32), seed)
-        picture, land, banks, mirrored = drawing.draw(kind, look)
-        return cls(picture, land, banks, mirrored, extent)
 
-    def with_sample(self, picture: np.ndarray) -> Self:
-        picture = cv2.resize(picture, self.land.shape[::-1], interpolation=cv2.INTER_AREA)
-        picture = lerp(self.picture, picture, _TAKEN)
-        smooth = cv2.bilateralFilter(picture, 7, 0.12, 2)
-        return replace(self, picture=blend(picture, smooth, _SPECKS * (1 - blur(self.land, 2))))
-
-    def seen(self, vantage: Vantage, frame: int, size: tuple[int, int]) -> Self:
-        """Return it in the pixels of one frame. Below its lower edge is open ground."""
+    def in_view(self, vantage: Vantage, frame: int, size: tuple[int, int]) -> Self:
+        """Return the scenery as one frame of the shot sees it, at some height and width. Below it is open ground."""
         left, top, width, height = self.extent
         across, down = np.divide(self.land.shape[::-1], (width, height))
         x, y = vantage.aspect / 2 + vantage.turns[frame] + left, vantage.horizons[frame] + top
@@ -83,21 +84,20 @@ class Scenery:
         warp = np.array([(steps[0], 0, -x * across - 0.5), (0, steps[1], -y * down - 0.5)])
         warp[:, 2] += np.divide(steps, 2)
         flags, border = cv2.INTER_CUBIC | cv2.WARP_INVERSE_MAP, cv2.BORDER_REPLICATE
-        picture, land, banks, mirrored = (
+        image, land, banks, mirrored = (
             cv2.warpAffine(field, warp, size[::-1], flags=flags, borderMode=border).clip(0, 1)
             for field in (self.picture, self.land, self.banks, self.mirrored)
         )
         rows = (np.arange(size[0], dtype=np.float32)[:, None] / size[0] - y) / height
-        ends = smoothstep(rows, 1, 0.93)
-        return replace(
-            self, picture=picture, land=land * ends, banks=banks * ends, mirrored=mirrored * ends
-        )
+        fade = smoothstep(rows, 1, 0.93)
+        return type(self)(image, land * fade, banks * fade, mirrored * fade, self.extent)
 
 
 def extent_of(kind: Land, vantage: Vantage) -> tuple[float, float, float, float]:
-    """Return the part of the panorama that a shot's camera sees, as in :class:`Scenery`."""
+    """Return the part of the panorama that the camera sees in a shot, as :attr:`Scenery.extent`."""
     side = min(vantage.aspect, 1)
-    above = _SKYLINE * side if kind == "skyline" else float(vantage.horizons.max()) + 0.01
+    above = _SKYLINE_HEIGHT * side if kind == "skyline" else float(vantage.horizons.max()) + 0.01
     left = -vantage.aspect / 2 - float(vantage.turns.max())
     width = vantage.aspect + float(np.ptp(vantage.turns))
-    return left, -above, width, above + side * _NEAR.get(kind, 0.06)
+    below = _RIVER_BELOW_HORIZON if kind == "river" else _MARGIN_BELOW_HORIZON
+    return left, -above, width, above + side * below

@@ -1,4 +1,7 @@
-"""Draw the empty set of a place: its sky, hills and trees. In a world, sampling starts from it."""
+"""Draw a simple landscape from noise: sky, clouds, hills and trees. It is the first draft of a :class:`.scenery.Scenery`.
+
+Lengths are in shorter sides of the frame, and colours in [0, 1].
+"""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -12,7 +15,7 @@ from soundini.sound.hearing.looks import blazes, is_rain, is_water
 from soundini.sound.hearing.table import MOTIONS, Look
 
 Land = Literal["sea", "river", "hills", "rain", "skyline", "smoke"]
-"""A skyline is the land below a sky that is sampled by itself."""
+"""The kinds of landscape. A skyline is only the land, below a sky that is sampled separately."""
 
 _DAYS = np.array(
     [
@@ -23,23 +26,22 @@ _DAYS = np.array(
     ],
     np.float32,
 )
-"""Colours of the zenith, the haze and the sunlight, of which the seed chooses one row."""
-_RAINY = np.array(((0.42, 0.46, 0.52), (0.68, 0.72, 0.75), (0.8, 0.83, 0.87)), np.float32)
-_HILLS = np.array(((0.3, 0.42, 0.55), (0.22, 0.34, 0.3)), np.float32)
-_SHADED, _SUNLIT = np.array(((0.07, 0.11, 0.08), (0.43, 0.5, 0.27)), np.float32)
-"""Colours of leaves."""
+"""Colours of the zenith, the haze and the sunlight on four days, of which the seed chooses one."""
+_RAINY_DAY = np.array(((0.42, 0.46, 0.52), (0.68, 0.72, 0.75), (0.8, 0.83, 0.87)), np.float32)
+_HILL_COLOURS = np.array(((0.3, 0.42, 0.55), (0.22, 0.34, 0.3)), np.float32)  # far and near
+_SHADED_LEAVES = np.array((0.07, 0.11, 0.08), np.float32)
+_SUNLIT_LEAVES = np.array((0.43, 0.5, 0.27), np.float32)
 _STONES = np.array((0.56, 0.53, 0.46), np.float32)
-_SOOT, _GLOW = np.array(((0.07, 0.04, 0.04), (0.9, 0.36, 0.1)), np.float32)
-"""Colours of smoke far from a fire, and right above it."""
+_UNLIT_SMOKE = np.array((0.07, 0.04, 0.04), np.float32)
+_FIRELIT_SMOKE = np.array((0.9, 0.36, 0.1), np.float32)
 _GRASS = (0.36, 0.44, 0.24)
 _WATER = (0.3, 0.45, 0.55)
-_FAR_FIELD = 0.05
-"""Distance below the horizon over which the scenery gives way to the ground, in shorter sides of the frame."""
-_BENDS = 2.6
-"""Distance between the bends of a river that a pan passes, in frame heights."""
+_GROUND_FADE = 0.05  # distance below the horizon over which the scenery gives way to the ground
+_BEND_SPACING = 2.6  # between the bends of a river that a pan passes
 
 
 def land_of(look: Look, *, is_sky: bool) -> Land:
+    """Choose the landscape that suits a sound's look. ``is_sky`` says whether the sound is shown in the sky."""
     if is_sky:
         return "smoke" if blazes(look) else "skyline"
     if is_rain(look):
@@ -50,8 +52,8 @@ def land_of(look: Look, *, is_sky: bool) -> Land:
 
 
 @dataclass(frozen=True, eq=False)
-class EmptySet:
-    """The places of some pixels in a set, ``[h, w]`` in shorter sides of the frame.
+class Landscape:
+    """Draws a landscape at some positions, ``[h, w]``.
 
     Args:
         below: distance below the horizon.
@@ -62,47 +64,41 @@ class EmptySet:
     aside: np.ndarray
     seed: int
 
-    def draw(self, kind: Land, look: Look) -> tuple[np.ndarray, ...]:
-        """Return the picture and the three fields of a :class:`~soundini.rendering.compositing.scenery.Scenery`."""
-        zenith, haze, sun = _RAINY if kind == "rain" else _DAYS[self.seed % len(_DAYS)]
+    def draw(self, kind: Land, look: Look) -> tuple[np.ndarray, np.ndarray, np.ndarray, np.ndarray]:
+        """Return the colours and the three mattes of a :class:`.scenery.Scenery`."""
+        zenith, haze, sun = _RAINY_DAY if kind == "rain" else _DAYS[self.seed % len(_DAYS)]
         is_above = smoothstep(self.below, 0.003, -0.003)
         ground = _WATER if is_water(look) else look.colour if kind == "hills" else ()
         sky = self._smoke() if kind == "smoke" else self._sky(zenith, haze, sun)
-        picture = blend(sky, sun * np.array(ground or _GRASS, np.float32), 1 - is_above)
+        image = blend(sky, sun * np.array(ground or _GRASS, np.float32), 1 - is_above)
         land, mirrored = np.zeros_like(is_above), np.zeros_like(is_above)
-        for hills, colours in self._ranges(kind, haze):
-            picture, land = (
-                blend(picture, colours * sun, hills * is_above),
-                np.maximum(land, hills * is_above),
-            )
+        for hills, colours in self._hills(kind, haze):
+            image = blend(image, colours * sun, hills * is_above)
+            land = np.maximum(land, hills * is_above)
         if kind == "river":
-            picture, land, mirrored = self._between_banks(picture, haze, sun, land)
+            image, land, mirrored = self._with_banks(image, haze, sun, land)
         elif kind != "sea":
-            crowns = (
-                0.03
-                + 0.02 * self._noise(3, 2.2, 0).clip(-1)
-                + 0.005 * self._fractal(4, 22 * self.aside, 22 * self.below)
-            )
+            crowns = 0.03 + 0.02 * self._noise(3, 2.2, 0).clip(-1)
+            crowns += 0.005 * self._fractal(4, 22 * self.aside, 22 * self.below)
             trees = smoothstep(self.below + crowns, 0, 0.004) * smoothstep(self.below, 0.014, 0.004)
-            picture = blend(picture, lerp(self._leaves(26) * sun, haze, 0.14), trees)
+            image = blend(image, lerp(self._leaves(26) * sun, haze, 0.14), trees)
             land = np.maximum(land, trees)
         if kind == "smoke":
-            picture = blend(picture, 0.3 * picture * _GLOW, np.maximum(land, 1 - is_above))
+            image = blend(image, 0.3 * image * _FIRELIT_SMOKE, np.maximum(land, 1 - is_above))
         if kind in ("hills", "skyline"):  # things on the ground become too small to tell apart
-            is_above = smoothstep(self.below, _FAR_FIELD, 0.004)
-        return picture.clip(0, 1), land, np.maximum(land, is_above), mirrored
+            is_above = smoothstep(self.below, _GROUND_FADE, 0.004)
+        return image.clip(0, 1), land, np.maximum(land, is_above), mirrored
 
-    def _ranges(self, kind: Land, haze: np.ndarray) -> Iterator[tuple[np.ndarray, np.ndarray]]:
+    def _hills(self, kind: Land, haze: np.ndarray) -> Iterator[tuple[np.ndarray, np.ndarray]]:
         """Yield the alpha and the colours of a far and a near range of hills. At sea, only an island or a cape shows."""
         tall = (0.075 + 0.02 * float(np.tanh(self._lattice[1, 1]))) * (1 - 0.4 * (kind == "sea"))
-        for number, (height, air) in enumerate(((tall, 0.42), (0.55 * tall, 0.2))):
+        for number, (height, haziness) in enumerate(((tall, 0.42), (0.55 * tall, 0.2))):
             outline = self._fractal(30 + 5 * number, 1.3 * self.aside, 0 * self.aside, 0.45)
             ridge = height * (1.3 + 0.8 * np.tanh(outline) - 1.6 * (kind == "sea")).clip(0, 2.4)
-            folds = self._fractal(
-                40 + number, 16 * self.aside + 9 * self.below, 13 * self.below, 0.7
-            )
-            colours = scale(_HILLS[number] + 0 * folds[..., None], 1 + 0.09 * folds)
-            yield smoothstep(self.below + ridge, 0, 0.004), lerp(colours, haze, air)
+            slanted = 16 * self.aside + 9 * self.below
+            folds = self._fractal(40 + number, slanted, 13 * self.below, 0.7)
+            colours = scale(_HILL_COLOURS[number] + 0 * folds[..., None], 1 + 0.09 * folds)
+            yield smoothstep(self.below + ridge, 0, 0.004), lerp(colours, haze, haziness)
 
     def _sky(self, zenith: np.ndarray, haze: np.ndarray, sun: np.ndarray) -> np.ndarray:
         up = (-self.below).clip(0)
@@ -122,44 +118,50 @@ class EmptySet:
         x, y = 3.2 * self.aside - 1.2 * up, 3.2 * self.below
         billows, lower = (np.abs(self._fractal(5, x, y + step, 0.5)) for step in (0, 0.16))
         lit = np.exp(-up / 0.42) * (0.55 + 0.16 * billows + 0.42 * (billows - lower))
-        return _SOOT + tint(lit.clip(0, 1.1), _GLOW - _SOOT)
+        return _UNLIT_SMOKE + tint(lit.clip(0, 1.1), _FIRELIT_SMOKE - _UNLIT_SMOKE)
 
-    def _between_banks(
-        self, picture: np.ndarray, haze: np.ndarray, sun: np.ndarray, solid: np.ndarray
+    def _with_banks(
+        self, image: np.ndarray, haze: np.ndarray, sun: np.ndarray, land: np.ndarray
     ) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
-        """Add wooded banks that come nearer towards both sides. Also return all land, and where the water mirrors it."""
-        turn = np.pi * (self.aside - 0.25 * self._lattice[0, 0].clip(-1, 1)) / _BENDS
+        """Add wooded banks that come nearer towards both sides.
+
+        Returns:
+            The image, the alpha of all land, and how strongly the water reflects the banks.
+        """
+        turn = np.pi * (self.aside - 0.25 * self._lattice[0, 0].clip(-1, 1)) / _BEND_SPACING
         near = np.abs(np.sin(turn)) ** 1.3
         above = 0.012 + 0.17 * near + 0.006 * self._noise(3, 9, 0) - self.below
         mirrored = 0.6 * smoothstep(above, -0.04 - 0.25 * near, 0) * (above < 0.004)
         # Three rows of trees, of which the farthest is the tallest and the palest.
-        for row, (height, air) in enumerate(((0.8, 0.3), (0.5, 0.12), (0.2, 0.03))):
+        for row, (height, haziness) in enumerate(((0.8, 0.3), (0.5, 0.12), (0.2, 0.03))):
             outline = self._fractal(20 + row, (6 + 2 * row) * self.aside, 5 * self.below)
             tall = height * (0.1 + near) * (1 + 0.2 * outline)
-            leaves = scale(
-                self._leaves(17 - 2 * row), 0.6 + 0.55 * (above / tall.clip(0.01)).clip(0, 1)
-            )
-            trees = blend(leaves * sun, haze, air + 0.2 * (1 - near) ** 4)
+            brightness = 0.6 + 0.55 * (above / tall.clip(0.01)).clip(0, 1)
+            leaves = scale(self._leaves(17 - 2 * row), brightness)
+            trees = blend(leaves * sun, haze, haziness + 0.2 * (1 - near) ** 4)
             alpha = smoothstep(above, -0.004, 0.004) * smoothstep(tall - above, 0, 0.012)
-            picture, solid = blend(picture, trees, alpha), np.maximum(solid, alpha)
+            image, land = blend(image, trees, alpha), np.maximum(land, alpha)
         stones = smoothstep(np.abs(above - 0.004), 0.008 + 0.03 * near, 0)
         stones *= smoothstep(self._noise(10, 22, 45), -0.6, 0.9)
-        return blend(picture, _STONES * sun, stones), np.maximum(solid, stones), mirrored
+        return blend(image, _STONES * sun, stones), np.maximum(land, stones), mirrored
 
     def _leaves(self, fineness: int) -> np.ndarray:
         """Return sunlit and shaded foliage, with glints."""
         lit = self._fractal(fineness, fineness * self.aside, 1.2 * fineness * self.below, 0.85)
-        leaves = _SHADED + tint(smoothstep(0.55 * lit, -1.3, 1.6), _SUNLIT - _SHADED)
+        leaves = _SHADED_LEAVES + tint(
+            smoothstep(0.55 * lit, -1.3, 1.6), _SUNLIT_LEAVES - _SHADED_LEAVES
+        )
         return leaves + 0.3 * smoothstep(self._noise(13, 90, 90) + 0.3 * lit, 2.2, 2.8)[..., None]
 
     def _fractal(self, number: int, x: np.ndarray, y: np.ndarray, gain: float = 0.58) -> np.ndarray:
+        """Sum four octaves of noise, each weaker by ``gain``."""
         return np.sum([gain**n * self._read(number + n, 2**n * x, 2**n * y) for n in range(4)], 0)
 
     def _noise(self, number: int, across: float, down: float) -> np.ndarray:
         return self._read(number, across * self.aside, down * self.below)
 
     def _read(self, number: int, x: np.ndarray, y: np.ndarray) -> np.ndarray:
-        """Read one of many fields of smooth noise, whose deviation and features are about 1."""
+        """Read the smooth noise of some number. Its deviation and the size of its features are about 1."""
         return read_lattice(self._lattice, y + 7.3 * number, x + 11.7 * number)
 
     @cached_property

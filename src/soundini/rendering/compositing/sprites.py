@@ -1,4 +1,7 @@
-"""Track fires and explosions through a shot, and show a picture at each."""
+"""Track sampled fires and explosions through a shot as *sprites*, and composite a cut-out of flames at each.
+
+A *site* is where a sprite stands in one frame. :mod:`.elements` holds what differs between flames and clouds.
+"""
 
 import math
 from collections.abc import Callable
@@ -11,16 +14,14 @@ import numpy as np
 from soundini.base.pixels import add_scaled, blur, scale, smoothstep
 from soundini.effects.explosion import OUTLASTS
 from soundini.kit.layout import Spot
-from soundini.rendering.compositing.backdrop import Backdrop
 from soundini.rendering.compositing.layers import CuedFrame, add_layer
+from soundini.rendering.compositing.placed_frame import PlacedFrame
 from soundini.rendering.compositing.stream import Frame
 from soundini.rendering.placement.sites import Site
 from soundini.scene.subject import things_alpha
 
-_LARGEST_HOLE = 0.015
-"""Share of the picture from which a gap in a figure is taken to be real."""
-KINDLING = 0.05
-"""Seconds in which a sprite gets two thirds of the way to a new size."""
+_MAX_HOLE_AREA = 0.015  # share of the frame from which a gap in a figure is taken to be real
+_GROWTH_SECONDS = 0.05  # in which a sprite gets two thirds of the way to a new size
 
 
 @dataclass(eq=False)
@@ -29,8 +30,8 @@ class Sprite:
 
     Args:
         age: in seconds.
-        size: relative to that of the site.
-        number: identifies it through the frames.
+        size: relative to its site.
+        number: identifies the sprite through the frames.
     """
 
     site: Site
@@ -39,20 +40,21 @@ class Sprite:
     opacity: float = 1.0
     number: int = 0
 
-    def spot_at(self, at: Backdrop) -> Spot:
+    def spot_at(self, at: PlacedFrame) -> Spot:
         return at.spot_of(self.site)
 
-    def distance(self, at: Backdrop, site: Site) -> float:
+    def distance(self, at: PlacedFrame, site: Site) -> float:
+        """Return the horizontal distance to a site, in frame heights."""
         return abs(self.spot_at(at).column - at.spot_of(site).column)
 
 
 @dataclass(eq=False)
 class Sprites:
-    """The state of tracking in one frame.
+    """All sprites of one frame.
 
     Args:
-        active: the largest fire, or the newest cloud, first.
-        count: of all that were spawned so far.
+        active: with the largest fire, or the newest cloud, first.
+        count: of all sprites that were spawned so far.
         headroom: see :meth:`~soundini.rendering.placement.placement.Placement.find_headroom`; None until it is measured.
     """
 
@@ -62,13 +64,13 @@ class Sprites:
     count: int = 0
     headroom: float | None = None
 
-    def carry(self, at: CuedFrame) -> Sprites:
-        """Return the state in the next frame: older, moved with the ground, and without what has faded."""
+    def advance(self, at: CuedFrame) -> Sprites:
+        """Return the sprites of the next frame: older, moved with the ground, and without those that have faded out."""
         seconds = float(at.cue.durations[0])
 
         def older(each: Sprite, fade: float) -> Sprite:
             site = each.site
-            # What does not spill has to stay in its mask, wherever that goes.
+            # A sprite that must stay inside its mask follows the mask, and not the ground.
             if at.placement.spills and self.frame in at.placement.frames:
                 site = at.placement.carry(site, self.frame, at.number)
             return replace(each, site=site, age=each.age + seconds, opacity=each.opacity - fade)
@@ -84,7 +86,9 @@ class Sprites:
 
     def grow(self, at: CuedFrame, size: float) -> None:
         for each in self.active:
-            each.size += (size - each.size) * -math.expm1(-float(at.cue.durations[0]) / KINDLING)
+            each.size += (size - each.size) * -math.expm1(
+                -float(at.cue.durations[0]) / _GROWTH_SECONDS
+            )
 
 
 class Element(Protocol):
@@ -99,7 +103,7 @@ class Element(Protocol):
         ...
 
     def layer(self, at: CuedFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
-        """Return a layer of the whole scene, with a cut-out in the extent."""
+        """Return a layer of the whole scene, with the sampled cut-out in the sprite's extent."""
         ...
 
 
@@ -107,71 +111,72 @@ class SpriteCompositor:
     """Composites the sprites of one element into successive frames. Each frame is tracked once.
 
     Args:
-        leeway: by how many frame heights a figure's feet may be above a site, while it still counts as in front.
+        leeway: frame heights by which a figure's feet may be above a site, while the figure still counts as in front.
     """
 
     def __init__(self, element: Element, leeway: float = 0) -> None:
         self._element, self._leeway = element, leeway
         self._latest = Sprites()
-        self._ahead: dict[int, Sprites] = {}
-        self._pictures: dict[int, np.ndarray] = {}
+        self._tracked: dict[int, Sprites] = {}
+        self._cutouts: dict[int, np.ndarray] = {}
 
     def track(self, at: CuedFrame) -> None:
-        """Track the next frame before it is rendered."""
-        state = self._latest.carry(at)
+        """Track the next frame ahead of its compositing, so that the sampler can crop around its sprite."""
+        state = self._latest.advance(at)
         self._element.update(at, state)
-        self._ahead[at.number] = self._latest = state
+        self._tracked[at.number] = self._latest = state
 
     def main_sprite(self, at: CuedFrame) -> Sprite | None:
         """Return the first active sprite of a frame that is tracked and not yet rendered."""
-        return next(iter(self._ahead.get(at.number, Sprites()).active), None)
+        return next(iter(self._tracked.get(at.number, Sprites()).active), None)
 
     def begin(self, at: CuedFrame, cutout: np.ndarray) -> Callable[[], Frame]:
         """Put a cut-out at each sprite of the next frame, and return a function that composites them in any thread."""
-        if at.number not in self._ahead:
+        if at.number not in self._tracked:
             self.track(at)
-        scene, state = at.scene, self._ahead.pop(at.number)
-        self._pictures = {x.number: self._pictures.get(x.number, cutout) for x in state.fading}
-        self._pictures |= {x.number: cutout for x in state.active}
+        scene, state = at.scene, self._tracked.pop(at.number)
+        self._cutouts = {x.number: self._cutouts.get(x.number, cutout) for x in state.fading}
+        self._cutouts |= {x.number: cutout for x in state.active}
         layers = [
-            (self._element.layer(at, each, self._pictures[each.number]), each.site)
+            (self._element.layer(at, each, self._cutouts[each.number]), each.site)
             for each in (*state.fading, *state.active[::-1])
         ]
         spills, kind = at.placement.spills, at.placement.framing.kind
 
         def composite() -> Frame:
-            picture, clear = scene.picture, np.ones_like(scene.matte)
+            image, transparency = scene.picture, np.ones_like(scene.matte)
             for layer, site in layers:
-                hidden = _in_front(at, site, self._leeway)
+                occlusion = _occlusion_with_leeway(at, site, self._leeway)
                 if kind != "wide":
-                    hidden = _without_holes(hidden)
+                    occlusion = _without_holes(occlusion)
                 if kind == "tabletop" and site.occluders:
-                    hidden = np.maximum(hidden, things_alpha(scene.layers))
-                picture = add_layer(scene, picture, layer, hidden)
-                clear *= 1 - layer[..., 3].clip(0, 1) * (1 - hidden)
+                    occlusion = np.maximum(occlusion, things_alpha(scene.layers))
+                image = add_layer(scene, image, layer, occlusion)
+                transparency *= 1 - layer[..., 3].clip(0, 1) * (1 - occlusion)
             if spills:
-                return at.with_scene(picture, None, 1 - clear)
-            picture = add_scaled(scale(picture, scene.matte), scene.picture, 1 - scene.matte)
-            return at.with_scene(picture, scene.matte, (1 - clear) * scene.matte)
+                return at.with_scene(image, None, 1 - transparency)
+            image = add_scaled(scale(image, scene.matte), scene.picture, 1 - scene.matte)
+            return at.with_scene(image, scene.matte, (1 - transparency) * scene.matte)
 
         return composite
 
 
-def _in_front(at: CuedFrame, site: Site, leeway: float) -> np.ndarray:
-    """Return what hides a site. Only figures get the leeway, since a thing that stands behind it will not come forward."""
+def _occlusion_with_leeway(at: CuedFrame, site: Site, leeway: float) -> np.ndarray:
+    """Return the alpha of what hides a site. Only figures get the leeway, because things do not come forward."""
+    occlusion = at.occlusion_at(site)
     if not leeway:
-        return at.hiding(site)
-    near, figures = (at.hiding(replace(site, depth=depth)) for depth in (site.depth - leeway, 0))
-    return np.maximum(at.hiding(site), _with_riders(np.minimum(near, figures), figures))
+        return occlusion
+    near, figures = (at.occlusion_at(replace(site, depth=row)) for row in (site.depth - leeway, 0))
+    return np.maximum(occlusion, _with_riders(np.minimum(near, figures), figures))
 
 
-def _with_riders(hidden: np.ndarray, figures: np.ndarray) -> np.ndarray:
-    """Bring all figures to the front that touch one there. A rider's feet are high up, although the horse is near."""
+def _with_riders(in_front: np.ndarray, figures: np.ndarray) -> np.ndarray:
+    """Bring to the front all figures that touch one in front. A rider's feet are high up, although the horse is near."""
     touching = cv2.dilate((figures > 0.3).view(np.uint8), np.ones((5, 5)))
     labels = cv2.connectedComponents(touching)[1].astype(np.intp)
     nearest = np.zeros(labels.max() + 1, np.float32)
-    np.maximum.at(nearest, labels[::4, ::4], (hidden * (figures > 0.9))[::4, ::4])
-    return np.maximum(hidden, figures * nearest[labels])
+    np.maximum.at(nearest, labels[::4, ::4], (in_front * (figures > 0.9))[::4, ::4])
+    return np.maximum(in_front, figures * nearest[labels])
 
 
 def _without_holes(figures: np.ndarray) -> np.ndarray:
@@ -180,8 +185,7 @@ def _without_holes(figures: np.ndarray) -> np.ndarray:
     edge = np.ones((1, len(solid) // 8 | 1), np.uint8)
     solid[-1:] = cv2.morphologyEx(solid[-1:], cv2.MORPH_CLOSE, edge)
     outlines = cv2.findContours(solid, cv2.RETR_LIST, cv2.CHAIN_APPROX_SIMPLE)[0]
-    for hole in (x for x in outlines if cv2.contourArea(x) < _LARGEST_HOLE * solid.size):
+    for hole in (x for x in outlines if cv2.contourArea(x) < _MAX_HOLE_AREA * solid.size):
         cv2.fillPoly(solid, [hole], 1)
-    return np.maximum(
-        figures, smoothstep(blur(solid.astype(np.float32), 0.01 * len(solid)), 0.75, 0.95)
-    )
+    inside = smoothstep(blur(solid.astype(np.float32), 0.01 * len(solid)), 0.75, 0.95)
+    return np.maximum(figures, inside)

@@ -1,4 +1,8 @@
-"""The stream of frames that passes through an edit, with the events of earlier stages between them."""
+"""The stream of frames that passes through an edit, with progress events between them.
+
+Each sound edits the frames in a *pass*, and hands them to the next pass. What the user has *kept* stays in front of the edit.
+An *overlay* is a kept caption or logo, which is no part of the filmed scene.
+"""
 
 import time
 from collections import deque
@@ -18,18 +22,19 @@ from soundini.scene.mattes import Mattes
 from soundini.scene.overlay import Overlay
 from soundini.scene.parts import FOREGROUND, total_share
 
-TIDY_STEP = 16
+_FREE_MEMORY_EVERY = 16
 """Frames after which free memory goes back to the system. Each thread has a heap, and their gaps add up."""
 
 
 @dataclass(frozen=True, eq=False)
 class Drawn:
-    """How passes have drawn a picture, so that a later one can draw below their light.
+    """A record of how earlier passes drew a frame, so that a later pass can draw below their light.
 
     Args:
-        base: what they drew into.
-        passes: each begins its work again.
+        base: the image that they drew into.
+        passes: for each, a function that starts its drawing again.
         top: the highest layer that they drew.
+        result: the image that they made.
     """
 
     base: np.ndarray
@@ -43,13 +48,14 @@ class Frame:
     """A frame on its way through the pass of one sound.
 
     Args:
-        source: what the pass was given, which is the result of the one before.
-        seen: the frame as it was filmed. Whatever is measured is measured in this one.
-        front: alpha of what stands in front of the whole edit, if anything does.
-        waders: the alpha of each kept thing that stands in water, between the bars. ``front`` lacks their feet.
-        overlay: what is kept and is no part of the scene, if anything is. ``front`` includes its solid part.
-        added: the matte of what the user has added to the region, between the bars.
-        hidden: how much of the footage the passes so far hide, if they hide any. A layer is at least so opaque.
+        source: what the pass was given, which is the result of the pass before.
+        mask: the region of the pass.
+        seen: the frame as it was filmed, with its mattes. All measurements use this.
+        front: the alpha of what stands in front of the whole edit, if anything does.
+        waders: the alpha of each kept thing that stands in water, between the black bars. ``front`` lacks their feet.
+        overlay: the kept captions and logos, if there are any. ``front`` includes their opaque part.
+        added: the matte of what the user has added to the region, between the black bars.
+        hidden: how far the passes so far cover the footage, if they do. An exported layer is at least so opaque.
 
     Shape:
         ``source``, ``edited``: ``uint8 [H, W, 3]``; ``mask``, ``front``, ``hidden``: ``float32 [H, W]`` in [0, 1].
@@ -67,12 +73,12 @@ class Frame:
     hidden: np.ndarray | None = field(default=None, kw_only=True)
 
     def passed_on(self, mask: np.ndarray) -> Frame:
-        """Return the frame that the next pass begins with. What was sampled since cannot be drawn again."""
+        """Return the frame that the next pass begins with. Its history is dropped if a sampling pass has changed it."""
         history = self.history if self.history and self.history.result is self.edited else None
         return Frame(self.edited, mask, self.edited, self.seen, history=history, hidden=self.hidden)
 
     def hiding_more(self, alpha: np.ndarray | None, front: np.ndarray | None) -> Frame:
-        """Add the alpha of one more pass to ``hidden``, apart from what stands in front of that pass."""
+        """Add the alpha of one more pass to ``hidden``, except where ``front`` stands in front of that pass."""
         if alpha is None:
             return self
         alpha = alpha if front is None else alpha * (1 - front)
@@ -83,22 +89,22 @@ class Frame:
         return self if self.hidden is None else replace(self, hidden=self.hidden * share)
 
     def without_overlay(self) -> Frame:
-        """Return the frame as it would be without its overlay, which nothing may then mirror or wash around."""
+        """Return the frame with its overlay painted out, so that water neither reflects it nor foams around it."""
         if (overlay := self.overlay) is None:
             return self
         seen, between_bars = self.seen, Overlay(self.seen.stage.inside(overlay.alpha))
-        picture = overlay.lift_from(seen.picture)
-        source = picture if self.source is seen.picture else overlay.lift_from(self.source)
+        filmed = overlay.lift_from(seen.picture)
+        source = filmed if self.source is seen.picture else overlay.lift_from(self.source)
         mattes = seen.mattes and seen.mattes.mapped(between_bars.fill)
-        seen, mask = replace(seen, picture=picture, mattes=mattes), overlay.fill(self.mask)
+        seen, mask = replace(seen, picture=filmed, mattes=mattes), overlay.fill(self.mask)
         return replace(self, source=source, mask=mask, seen=seen, overlay=None)
 
     def correct(self, part: str) -> Seen:
-        """Return ``seen`` with mattes in which what is added is some part of the scene, and each wader a figure."""
-        assert self.seen.mattes is not None
-        mattes = (
-            self.seen.mattes if self.added is None else self.seen.mattes.relabel(self.added, part)
-        )
+        """Return ``seen`` with the user's corrections in its mattes: ``added`` becomes ``part``, and each wader a figure."""
+        mattes = self.seen.mattes
+        assert mattes is not None
+        if self.added is not None:
+            mattes = mattes.relabel(self.added, part)
         return replace(self.seen, mattes=reduce(Mattes.with_figure, self.waders, mattes))
 
 
@@ -106,7 +112,7 @@ Stream = Iterator[Frame | EditEvent]
 
 
 def take(stream: Stream, count: int) -> Generator[EditEvent, None, list[Frame]]:
-    """Take the next frames, and pass on the events between them."""
+    """Return the next ``count`` frames, and yield the events between them."""
     frames: list[Frame] = []
     while len(frames) < count and (item := next(stream, None)) is not None:
         if isinstance(item, Frame):
@@ -123,26 +129,26 @@ def edit_in_threads(
     threads: int,
     spent: Callable[[float], None] | None = None,
 ) -> Stream:
-    """Edit some frames in other threads, while the next ones are read and the last ones written.
+    """Edit ``count`` frames in other threads, while the next ones are read and the last ones written.
 
     Args:
-        begin: is called with each frame and its row, in their order, and returns the work that is left.
-        spent: called with the seconds that each frame takes.
+        begin: is called with each frame and its index, in their order, and returns the work that any thread can do.
+        spent: is called with the seconds that each frame takes.
     """
-    begun: deque[Future[Frame]] = deque()
+    pending: deque[Future[Frame]] = deque()
     with one_thread(), ThreadPoolExecutor(threads) as pool:
         for row in range(count + threads):
-            if row % TIDY_STEP == 0 and count > TIDY_STEP:
+            if row % _FREE_MEMORY_EVERY == 0 and count > _FREE_MEMORY_EVERY:
                 return_memory()
             began = time.perf_counter()
             frames = yield from take(stream, int(row < count))
             if frames:
-                begun.append(pool.submit(begin(frames.pop(), row)))
-            if begun and row >= threads:
-                frames.append(begun.popleft().result())
+                pending.append(pool.submit(begin(frames.pop(), row)))
+            if pending and row >= threads:
+                frames.append(pending.popleft().result())
             if spent is not None:
                 spent(time.perf_counter() - began)
-            if frames:  # so that it is freed when the next stage is done with it
+            if frames:  # no variable holds the frame, so it is freed once the next stage is done
                 yield frames.pop()
     yield from stream
 

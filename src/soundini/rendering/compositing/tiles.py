@@ -1,4 +1,7 @@
-"""Make a picture repeat, and look up its colours where it is laid as tiles on a plane."""
+"""Turn an image into a tile that repeats without a seam, and look up the tile's texels on a plane in perspective.
+
+Each texel has an *order* from 1 to 0, in which it appears as a material spreads. Bright texels come first.
+"""
 
 import math
 from collections.abc import Iterator
@@ -13,36 +16,31 @@ from soundini.base.dnn import sigmoid
 from soundini.base.pixels import blend, blur, grey, lerp, patches, read, scale, smoothstep
 from soundini.sound.hearing.looks import Flowing
 
-OVERLAP = 0.125
-"""Share of a picture's side over which its opposite edges are joined."""
-EVENED = 0.75
-"""Share of its broadest changes that a picture loses. They would show where each tile lies."""
-COARSE_SIDE = 96
-"""Longer side in pixels of the grid on which smooth fields are computed."""
 NEAREST_TO_HORIZON = 0.15
-"""Smallest scale of a plane, as a fraction of its largest. Beyond it the material no longer shrinks."""
-PATCHES = ((0.9, 0.37, 0.13), (0.8, -0.11, 0.43), (0.5, 0.61, -0.47), (0.4, 0.59, 0.73))
-"""Waves whose sum divides a surface into patches, so that the tiles do not repeat: amplitude, and two frequencies in tiles."""
-PATCH_SHIFT = (0.755, 0.57)
-"""Shift of the material from one patch to the next, in tiles."""
-DETAIL_SCALE = 2
-DETAIL = 0.45
-"""Times by which the second layer of a material is finer than the first, and its largest weight."""
-RIPPLES = ((1.0, 1.3, 3.1, 1.0), (0.3, -4.3, 6.7, 1.7), (1.0, 2.3, -1.9, 0.8), (0.3, 5.9, 4.7, 1.3))
-"""Waves that stir a moving material: amplitude, two frequencies in tiles, and one in time. Half of them act on each axis."""
-SOFTNESS = 0.6
-"""Fraction of the strength's range over which one texel goes from bare to covered."""
+"""Smallest scale of a plane, relative to its largest; tiles shrink no more."""
+_SEAM_WIDTH = 0.125  # share of an image's side over which its opposite edges are joined
+_EVENING_OUT = 0.75  # share of its broadest changes that a tile loses; they would show the repeats
+_COARSE_SIDE = 96  # longer side in cells of the grid on which smooth fields are computed
+_PATCH_WAVES = ((0.9, 0.37, 0.13), (0.8, -0.11, 0.43), (0.5, 0.61, -0.47), (0.4, 0.59, 0.73))
+"""Waves whose sum divides a surface into patches, so that no repeats show: an amplitude, and two frequencies per tile."""
+_PATCH_SHIFT = (0.755, 0.57)  # of the texture from one patch to the next, in tiles
+_DETAIL_SCALE = 2  # times by which the second layer of a magnified texture is finer
+_MAX_DETAIL_WEIGHT = 0.45
+_RIPPLES = ((1, 1.3, 3.1, 1), (0.3, -4.3, 6.7, 1.7), (1, 2.3, -1.9, 0.8), (0.3, 5.9, 4.7, 1.3))
+"""Waves that stir a moving material: an amplitude, two frequencies per tile, and one in time. Two act on each axis."""
+_REVEAL_SOFTNESS = 0.6
+"""Share of the strength's range over which one texel goes from bare to covered."""
 
 
 @dataclass(frozen=True, eq=False)
 class Tile:
-    """A texture as it lies on a plane. Its tables are ``[side, side, C]``.
+    """A texture that is ready to be laid on a plane. Its tables are ``[side, side, C]``.
 
     Args:
-        sharp: red, green and blue in [0, 1], and the order in which texels are covered, 1 first and 0 last.
-        blurred: the same for places that are far away.
+        sharp: red, green and blue in [0, 1], and the order.
+        blurred: the same for distant parts of the plane.
         fine: the ratio of the two in brightness, less 1.
-        light: the colour of the light that it gives off, in which its bright texels count most.
+        light: the colour of the light that the texture gives off, in which its bright texels count most.
     """
 
     sharp: np.ndarray
@@ -52,7 +50,7 @@ class Tile:
 
     @classmethod
     def of(cls, colours: np.ndarray) -> Tile:
-        """Make the tables of a picture that repeats without a seam, ``[3, side, side]`` in [0, 1]."""
+        """Make the tables of an image that repeats without a seam, ``[3, side, side]`` in [0, 1]."""
         blurred = doubled(doubled(averaged(colours, 4)))
         brightness = blurred.mean(0)
         order = _order_of(brightness)
@@ -67,7 +65,10 @@ class Tile:
 
 @dataclass(frozen=True, eq=False)
 class Projection:
-    """A picture that was made for a box of one frame, and takes the place of tiles there. Its fields are a :class:`Tile`'s."""
+    """An image that was sampled for one box of one frame, and is shown there in place of tiles.
+
+    ``sharp`` and ``light`` are as in a :class:`Tile`.
+    """
 
     sharp: np.ndarray
     light: np.ndarray
@@ -75,12 +76,13 @@ class Projection:
 
     @classmethod
     def of(cls, colours: np.ndarray, box: Box) -> Projection:
-        """Take a picture of any size, ``[h, w, 3]`` in [0, 1]."""
+        """Take an image of any size, ``[h, w, 3]`` in [0, 1]."""
         order = _order_of(cv2.blur(cv2.transform(colours, np.full((1, 3), 1 / 3)), (5, 5)))
         light = np.cbrt(np.asarray(cv2.mean(colours * colours * colours))[:3], dtype=np.float32)
         return cls(cv2.merge([colours, order]), light, box)
 
     def in_frame(self, height: int, width: int) -> np.ndarray:
+        """Return ``sharp`` in the pixels of the frame. Beyond its box it is mirrored."""
         box = self.box
         shown = cv2.resize(self.sharp, (box.width, box.height), interpolation=cv2.INTER_CUBIC)
         shift = np.array([[1, 0, box.x], [0, 1, box.y]], np.float32)
@@ -96,7 +98,7 @@ def _order_of(brightness: np.ndarray) -> np.ndarray:
 def lay_tiles(
     tile: Tile | Projection, homography: np.ndarray, flowing: Flowing, mask: np.ndarray
 ) -> Iterator[tuple[tuple[slice, slice], np.ndarray, np.ndarray]]:
-    """Yield boxes that cover a mask, each with the colours of the tiles there and the order in which they cover it.
+    """Yield boxes that together cover a mask, each with the colours and the order of the texels there.
 
     Args:
         homography: from fractions of the frame to tiles.
@@ -108,70 +110,72 @@ def lay_tiles(
             yield box, cv2.cvtColor(shown[box], cv2.COLOR_RGBA2RGB), shown[box][..., 3]
         return
     step, grid = coarse_grid(mask)
-    down, across = _enlarging(grid[0], height), _enlarging(grid[1], width)
-    fields = _fields(homography, (height, width), grid, step, flowing) @ across.T
+    down, across = _interpolation_matrix(grid[0], height), _interpolation_matrix(grid[1], width)
+    fields = _texture_coordinates(homography, (height, width), grid, step, flowing) @ across.T
     for rows, columns in patches(mask, 0):
-        yield (rows, columns), *_texels(tile, *down[rows] @ fields[..., columns])
+        yield (rows, columns), *_read_texels(tile, *down[rows] @ fields[..., columns])
 
 
 def reveal(order: np.ndarray, strength: np.ndarray | float) -> np.ndarray:
     """Return the alpha of texels at a strength from 0 to 1. Those whose order is 1 come first."""
-    return ((order + strength * (1 + SOFTNESS) - 1) / SOFTNESS).clip(0, 1)
+    return ((order + strength * (1 + _REVEAL_SOFTNESS) - 1) / _REVEAL_SOFTNESS).clip(0, 1)
 
 
 def coarse_grid(mask: np.ndarray) -> tuple[int, tuple[int, int]]:
-    """Return the pixels of a cell, and the rows and columns of cells."""
+    """Return the side in pixels of a cell of the coarse grid, and the grid's numbers of rows and columns."""
     height, width = mask.shape
-    step = max(1, max(height, width) // COARSE_SIDE)
+    step = max(1, max(height, width) // _COARSE_SIDE)
     return step, (max(2, height // step), max(2, width // step))
 
 
 @lru_cache(maxsize=4)
-def _enlarging(cells: int, pixels: int) -> np.ndarray:
+def _interpolation_matrix(cells: int, pixels: int) -> np.ndarray:
     """Return the matrix that interpolates a grid from its first cell to its last. OpenCV's warping would take steps."""
-    places = np.linspace(0, cells - 1, pixels)[:, None]
-    return np.maximum(1 - np.abs(places - np.arange(cells)), 0).astype(np.float32)
+    positions = np.linspace(0, cells - 1, pixels)[:, None]
+    return np.maximum(1 - np.abs(positions - np.arange(cells)), 0).astype(np.float32)
 
 
-def _texels(
+def _read_texels(
     tile: Tile, u: np.ndarray, v: np.ndarray, patch: np.ndarray, footprint: np.ndarray
 ) -> tuple[np.ndarray, np.ndarray]:
-    """Look up a tile with another shift in each patch. Where two patches meet, the brighter texel lies on top.
+    """Return the colours and the order of a tile, shifted in each patch. Where patches meet, the brighter texel wins.
 
-    Returns:
-        The colours, and the order in which they cover a region.
+    Args:
+        footprint: the tiles that one pixel spans.
     """
     side = len(tile.fine)
 
-    def place(u: np.ndarray, v: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    def to_texels(u: np.ndarray, v: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
         return side * (v - np.floor(v)), side * (u - np.floor(u))
 
     number = np.floor(patch)
-    places = [place(u + n * PATCH_SHIFT[0], v + n * PATCH_SHIFT[1]) for n in (number, number + 1)]
-    this, following = (read(tile.sharp, *at, tiled=True) for at in places)
+    positions = [
+        to_texels(u + n * _PATCH_SHIFT[0], v + n * _PATCH_SHIFT[1]) for n in (number, number + 1)
+    ]
+    this, following = (read(tile.sharp, *position, tiled=True) for position in positions)
     lead = patch - number - 0.5 + 0.35 * (following[..., 3] - this[..., 3])
     share = (0.5 + 8 * lead).clip(0, 1)
     texels = blend(this, following, share)
     order, footprint = texels[..., 3], side * footprint
     if (far := (footprint / 3 - 0.6).clip(0, 1)).any():
-        this, following = (read(tile.blurred, *at, tiled=True) for at in places)
+        this, following = (read(tile.blurred, *position, tiled=True) for position in positions)
         texels = blend(texels, blend(this, following, share), far)
     colours = cv2.cvtColor(texels, cv2.COLOR_RGBA2RGB)
     # Where its texels would show, the tile adds its own fine structure at a smaller scale.
-    if (weight := (1.5 - DETAIL_SCALE * footprint).clip(0, DETAIL)).any():
-        fine = read(tile.fine, *place(DETAIL_SCALE * u, DETAIL_SCALE * v), tiled=True)
+    if (weight := (1.5 - _DETAIL_SCALE * footprint).clip(0, _MAX_DETAIL_WEIGHT)).any():
+        fine = read(tile.fine, *to_texels(_DETAIL_SCALE * u, _DETAIL_SCALE * v), tiled=True)
         colours = scale(colours, 1 + weight * fine)
     return colours, order
 
 
-def _fields(
+def _texture_coordinates(
     homography: np.ndarray,
     size: tuple[int, int],
     grid: tuple[int, int],
     step: int,
     flowing: Flowing,
 ) -> np.ndarray:
-    """Return, on a grid from the first pixel to the last, the position in tiles, the patch, and the tiles that a pixel spans."""
+    """Return the four fields that :func:`_read_texels` takes, on a grid from the first pixel to the last."""
     rows, columns = (
         np.linspace(0.5, length - 0.5, count) / length
         for length, count in zip(size, grid, strict=True)
@@ -181,18 +185,18 @@ def _fields(
     fixed = projected / np.maximum(depth, NEAREST_TO_HORIZON * np.abs(depth).max())
     uv = fixed - np.reshape(flowing.travel, (2, 1, 1))
     uv += ripples_of(fixed, flowing)
-    patch = sum(_wave(uv, *wave, 0) for wave in PATCHES)
+    patch = sum(_wave(uv, *wave, 0) for wave in _PATCH_WAVES)
     footprint = np.sqrt(np.square(np.gradient(uv, axis=(1, 2))).sum(1).max(0)) / step
     # Whole tiles make no difference, and float32 would be too coarse after a long way.
     near = uv - np.floor(uv.mean((1, 2), keepdims=True))
     return np.array([*near, patch, footprint], np.float32)
 
 
-def ripples_of(places: np.ndarray, flowing: Flowing) -> np.ndarray:
-    """Return how far the waves that stir a material move some of its places, both ``[2, ...]`` in tiles."""
+def ripples_of(positions: np.ndarray, flowing: Flowing) -> np.ndarray:
+    """Return how far the ripples of a moving material displace some positions. Both are ``[2, ...]`` in tiles."""
     waves = [
-        _wave(places, flowing.ripple * amplitude, along, across, speed * flowing.phase)
-        for amplitude, along, across, speed in RIPPLES
+        _wave(positions, flowing.ripple * amplitude, along, across, speed * flowing.phase)
+        for amplitude, along, across, speed in _RIPPLES
     ]
     return np.array([waves[0] + waves[1], waves[2] + waves[3]])
 
@@ -210,24 +214,23 @@ def averaged(tile: np.ndarray, block: int) -> np.ndarray:
 
 
 def doubled(tile: np.ndarray) -> np.ndarray:
-    """Enlarge a tile so that it still repeats without a seam."""
+    """Enlarge a tile to twice its side, so that it still repeats without a seam."""
     padded = np.pad(tile, ((0, 0), (1, 1), (1, 1)), mode="wrap")
     return np.stack([cv2.resize(plane, None, fx=2, fy=2)[2:-2, 2:-2] for plane in padded])
 
 
-def remove_seam(picture: np.ndarray) -> np.ndarray:
-    """Make a square picture repeat without a seam. Where its edges overlap, the brighter one lies on top."""
-    broad = cv2.resize(
-        blur(cv2.resize(picture, (16, 16), None, 0, 0, cv2.INTER_AREA), 3), picture.shape[:2]
-    )
-    picture = picture - EVENED * (broad - broad.mean((0, 1)))
-    side = 4 * int(len(picture) * (1 - OVERLAP) / 4)
-    ramp = np.linspace(0, 1, len(picture) - side, dtype=np.float32)[:, None]
+def remove_seam(image: np.ndarray) -> np.ndarray:
+    """Make a square image repeat without a seam. Where its edges overlap, the brighter one lies on top."""
+    small = cv2.resize(image, (16, 16), interpolation=cv2.INTER_AREA)
+    broad = cv2.resize(blur(small, 3), image.shape[:2])
+    image = image - _EVENING_OUT * (broad - broad.mean((0, 1)))
+    side = 4 * int(len(image) * (1 - _SEAM_WIDTH) / 4)
+    ramp = np.linspace(0, 1, len(image) - side, dtype=np.float32)[:, None]
     for _ in range(2):
-        head, tail = picture[: len(ramp)], picture[side:]
+        head, tail = image[: len(ramp)], image[side:]
         lead = 4 * ramp * (1 - ramp) * blur(grey(head) - grey(tail), 1.5)
         share = smoothstep(ramp + lead, 0.3, 0.7)
         # Broad colours change over all of the overlap.
         joined = blend(tail, head, share) + scale(blur(head - tail, len(ramp) / 4), ramp - share)
-        picture = np.concatenate([joined, picture[len(ramp) : side]]).swapaxes(0, 1).copy()
-    return picture
+        image = np.concatenate([joined, image[len(ramp) : side]]).swapaxes(0, 1).copy()
+    return image

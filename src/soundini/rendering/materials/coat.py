@@ -1,4 +1,8 @@
-"""Put shaded things into their frames: the front at which a material spreads, ripples, and the light that falls around it."""
+"""Put a shaded thing, such as a person of gold, back into its frame.
+
+A material spreads from the thing's foot upwards behind a bright *front*, ripples at each onset of the sound, and may glow
+onto the scene. The *size* of a thing is the root of its area; see :mod:`.body`.
+"""
 
 import math
 from collections.abc import Sequence
@@ -12,58 +16,54 @@ from soundini.rendering.materials import patterns
 from soundini.rendering.materials.body import Body, Pose
 from soundini.rendering.materials.shader import Shaded
 
-RAGGED = 0.06
-"""Deviation of a front from a level line, in heights of the thing."""
-FRONT = 0.022
-"""Width of its bright seam, in the same unit."""
-RIPPLE_SPEED = 3.0
-RIPPLE_LENGTH = 0.2
-"""Speed and wavelength of the ripple of a hit, in sizes of the thing."""
-RIPPLE_SECONDS = 0.55
-LIGHT_SIDE = 240
-"""Longer side in pixels at which the light around a thing is computed."""
-BRIGHTEST = 0.3
-"""Limit of the mean light of a thing, as it falls on the ground."""
-DUSK = 0.5
-"""Fraction of the scene's light that a camera loses when it exposes for a glowing thing."""
+_FRONT_RAGGEDNESS = 0.06  # deviation of the front from a level line, in heights of the thing
+_SEAM_WIDTH = 0.022  # of the bright seam along the front, in heights of the thing
+_RIPPLE_SPEED = 3.0  # in sizes of the thing per second
+_RIPPLE_WAVELENGTH = 0.2  # in sizes of the thing
+_RIPPLE_SECONDS = 0.55
+_LIGHT_SIDE = 240  # longer side in pixels at which the light around a thing is computed
+_MAX_GROUND_LIGHT = 0.3  # limit of a thing's mean light, as it falls on the ground
+_EXPOSURE_LOSS = 0.5
+"""Share of the scene's light that a camera loses if it exposes for a glowing thing."""
 
 
-def ripple(body: Body, age: float) -> np.ndarray | None:
-    """Return the slope of rings that run outwards from the middle of a thing, some seconds after a hit."""
-    if not 0 <= age < RIPPLE_SECONDS:
+def ripple_slope(body: Body, age: float) -> np.ndarray | None:
+    """Return the slope of rings that run outwards from a thing's middle, ``age`` seconds after an onset, if any are left."""
+    if not 0 <= age < _RIPPLE_SECONDS:
         return None
-    outwards = body.place / body.unit
+    outwards = body.position / body.unit
     radius = np.sqrt((outwards**2).sum(0) + 1e-3)
-    phase = (radius - RIPPLE_SPEED * age) / RIPPLE_LENGTH
-    height = 0.9 * (1 - (age / RIPPLE_SECONDS) ** 2) * _bell(0.7 * phase**2)
+    phase = (radius - _RIPPLE_SPEED * age) / _RIPPLE_WAVELENGTH
+    height = 0.9 * (1 - (age / _RIPPLE_SECONDS) ** 2) * _bell(0.7 * phase**2)
     return height * np.sin(math.tau * phase) / radius * outwards
 
 
-def coated(
+def lay_materials(
     body: Body, layers: Sequence[tuple[Shaded, float]]
 ) -> tuple[np.ndarray, np.ndarray | None]:
-    """Lay materials on a thing, each up to some fraction of its height.
+    """Lay materials on a thing, each up to some share of its height.
 
     Returns:
-        The picture of its view, ``uint8 [h, w, 3]``, and the light that the measured pixels give off, if there is any.
+        The image of its view, ``uint8 [h, w, 3]``, and the light that the measured pixels give off, if there is any.
     """
-    picture = body.colours
-    emitted = np.zeros_like(picture)
+    result = body.colours
+    emitted = np.zeros_like(result)
     for shaded, share in layers:
         colours, alpha = shaded.colours, shaded.matte * body.allowed
         light = 0.0 if shaded.emitted is None else shaded.emitted
         if share < 1:
-            (noise,) = patterns.wrapped(patterns.clouds()[:1], 0.5 * body.skin)
-            order = body.form[3] + 2 * RAGGED * np.tanh(noise / 2)
-            depth = (share + (2 * share - 1) * (2 * RAGGED + 2 * FRONT) - order) / FRONT
+            (noise,) = patterns.read_tiled(patterns.clouds()[:1], 0.5 * body.skin)
+            heights = body.form[3] + 2 * _FRONT_RAGGEDNESS * np.tanh(noise / 2)
+            front = share + (2 * share - 1) * (2 * _FRONT_RAGGEDNESS + 2 * _SEAM_WIDTH)
+            depth = (front - heights) / _SEAM_WIDTH
             alpha = alpha * (3 * depth + 1).clip(0, 1)
             seam = 3 * _bell(depth**2) * ((shaded.hue + 0.15) / 1.15)
             colours = 1 - (1 - colours) * np.exp(-seam)
             light = light + 0.6 * seam
-        picture = lerp(picture, colours, alpha)
+        result = lerp(result, colours, alpha)
         emitted = lerp(emitted, light, alpha)
-    levels = np.rint(255 * picture).astype(np.uint8)
-    return body.scattered(levels, body.source), emitted if emitted.any() else None
+    levels = np.rint(255 * result).astype(np.uint8)
+    return body.to_image(levels, body.source), emitted if emitted.any() else None
 
 
 def _bell(square: np.ndarray) -> np.ndarray:
@@ -71,7 +71,7 @@ def _bell(square: np.ndarray) -> np.ndarray:
     return np.exp(-np.minimum(square, 30))
 
 
-def lit(
+def add_glow(
     frame: np.ndarray, emitted: np.ndarray, matte: np.ndarray, pose: Pose, glow: float
 ) -> np.ndarray:
     """Let the light of a thing bloom, and fall on the ground at its foot and on what is near it.
@@ -83,7 +83,7 @@ def lit(
     """
     height, width = frame.shape[:2]
     view, box = pose.view, pose.box
-    small = size_within(frame.shape, LIGHT_SIDE)
+    small = size_within(frame.shape, _LIGHT_SIDE)
     scale = small[0] / height
     size = pose.size * scale
     light = np.zeros((*small, 3), np.float32)
@@ -95,10 +95,10 @@ def lit(
     along = (rows - box.bottom) / (0.33 * pose.size)
     pool = (1 + across**2 + along**2) ** -2
     colour = light.sum((0, 1)) / size**2
-    colour /= max(1.0, float(colour.sum()) / BRIGHTEST)
-    near = blur(light, min(0.3 * size, LIGHT_SIDE / 12))
-    dusk = DUSK * glow * min(1.0, 6 * min(box.width, box.height) / height)
-    gain = (1 - dusk) + 3 * near + 7 * pool[..., None] * colour
+    colour /= max(1.0, float(colour.sum()) / _MAX_GROUND_LIGHT)
+    near = blur(light, min(0.3 * size, _LIGHT_SIDE / 12))
+    darkening = _EXPOSURE_LOSS * glow * min(1.0, 6 * min(box.width, box.height) / height)
+    gain = (1 - darkening) + 3 * near + 7 * pool[..., None] * colour
     bloom = 0.3 * blur(light, 0.035 * size) + 0.12 * near + 0.1 * pool[..., None] * colour
     gain, bloom = (cv2.resize(x.astype(np.float32), (width, height)) for x in (gain, bloom))
     inside = np.s_[view.y : view.bottom, view.x : view.right]

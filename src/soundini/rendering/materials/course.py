@@ -1,4 +1,4 @@
-"""What a sound asks of a material in each frame: which one it is, how much of it shows, and when it is hit."""
+"""Plan the *course* of a material through the frames: which material the sound asks for, and how much of it shows."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, fields, replace
@@ -19,12 +19,11 @@ from soundini.sound.track.dynamics import (
 from soundini.sound.track.onsets import onset_ages
 from soundini.sound.track.push import Push
 
-_TURNING = 0.8
-"""Seconds in which one material turns into the next."""
+_CHANGE_SECONDS = 0.8  # in which one material turns into the next
 
 
 class Turn(NamedTuple):
-    """The material of a frame, and how far it has spread over the one before."""
+    """The material of a frame, and the share by which it has spread over the one before."""
 
     old: str
     new: str
@@ -33,15 +32,15 @@ class Turn(NamedTuple):
 
 @dataclass(frozen=True, eq=False)
 class MaterialCourse:
-    """The course of materials through ``T`` frames. A frame is the same in every slice of it.
+    """The course of materials through ``T`` frames. A slice of it gives each frame the same values.
 
     Args:
         turns: a :class:`Turn` for each frame.
-        flowing: a :class:`~soundini.sound.hearing.looks.Flowing` for each frame.
+        flowing: a :class:`~soundini.sound.hearing.looks.Flowing` for each frame: how far a material on a surface has moved.
         seconds: for which a material on a thing has been moving.
-        strength: in [0, 1], held through pauses.
-        cover: fraction of a thing that is covered.
-        ages: seconds since the last hit.
+        strength: the sound's level in [0, 1], held through pauses.
+        cover: the share of a thing that is covered.
+        ages: seconds since the last onset.
     """
 
     turns: np.ndarray
@@ -55,24 +54,24 @@ class MaterialCourse:
     def of(
         cls, names: Sequence[str], shown: ShownLooks, cues: Cues, driver: AlignedSound, speed: float
     ) -> MaterialCourse:
-        """Follow a sound. A strength that the user drew, or tied to the beat, neither lingers nor lags.
+        """Follow a sound. A level that the user drew, or tied to the beat, neither lingers nor lags.
 
         Args:
-            names: of the material that each frame calls for.
-            speed: factor on all motion.
+            names: of the material that each frame asks for.
+            speed: the factor on all motion.
         """
-        before = last_heard(cues.strength)
+        heard_at = last_heard(cues.strength)
         strength = held_strength(cues.strength, cues.times, driver)
         cover = np.minimum(strength / COVERED, 1)
         if may_linger(driver):
             cover = limit_rise(cover, cues.times, driver.config.transition)
-        turns = turns_of([names[int(row)] for row in before], cover, cues.times)
+        turns = turns_of([names[int(row)] for row in heard_at], cover, cues.times)
         push = Push.of(driver, cues.times)
-        jolts = push.jolts * [[min(speed, 1) * x.motion.jolt] for x in shown[before].by_frame]
+        jolts = push.jolts * [[min(speed, 1) * x.motion.jolt] for x in shown[heard_at].by_frame]
         flowing = [
             replace(each, travel=(each.travel[0] + right, each.travel[1] + down))
             for each, (right, down) in zip(
-                shown[before].flowing(push.clock, speed), jolts.tolist(), strict=True
+                shown[heard_at].flowing(push.clock, speed), jolts.tolist(), strict=True
             )
         ]
         return cls(
@@ -96,14 +95,14 @@ class MaterialCourse:
 
 
 def turns_of(names: Sequence[str], cover: np.ndarray, times: np.ndarray) -> list[Turn]:
-    """Let each material finish spreading before the next one begins."""
+    """Return the turn of each frame. Each material finishes spreading before the next one begins."""
     old = new = names[0]
     began = -np.inf
     turns = []
     for row, time in enumerate(times.tolist()):
         if not cover[max(0, row - 1)]:
             new, began = names[row], -np.inf
-        elif time - began >= _TURNING and names[row] != new:
+        elif time - began >= _CHANGE_SECONDS and names[row] != new:
             old, new, began = new, names[row], time
-        turns.append(Turn(old, new, min(1.0, (time - began) / _TURNING)))
+        turns.append(Turn(old, new, min(1.0, (time - began) / _CHANGE_SECONDS)))
     return turns

@@ -1,4 +1,4 @@
-"""Plan the painting of the materials that come with soundini."""
+"""Plan the painting of the *ready* materials, whose textures come with soundini and need no sampling."""
 
 from functools import lru_cache
 
@@ -29,14 +29,15 @@ def load_material(name: str) -> Material:
 def plan_ready(
     recipe: Recipe, track: SoundTrack, cues: Cues, driver: AlignedSound, placements: Placements
 ) -> Painting:
-    """Plan to paint the material that the recipe's text names, or else those of the sound.
+    """Plan to paint the material that the recipe's text names, or else the materials of the sound.
 
-    Figures are shaded, and so is any region if the material is nothing without its finish. As a tile, gold is only yellow.
+    Figures get the shader. So does any region if the material is nothing without its finish: as a flat tile, gold is only
+    yellow.
 
     Raises:
         ConfigError: there is no such material.
     """
-    shown = _called_for(track, recipe.guidance.words)
+    shown = _material_shares(track, recipe.guidance.words)
     names = np.array(list(shown.looks))[shown.shares.argmax(1)].tolist()
     course = MaterialCourse.of(names, shown, cues, driver, recipe.sampling.drift.speed)
     main = shown.main_look(cues.strength)
@@ -50,8 +51,8 @@ def plan_ready(
     )
 
 
-def _called_for(track: SoundTrack, words: str) -> ShownLooks:
-    """Return the share of each material in each frame. Several classes of sound may have the same."""
+def _material_shares(track: SoundTrack, words: str) -> ShownLooks:
+    """Return the share of each material in each frame. Several classes of sound may have the same material."""
     if words:
         names, shares = [words], np.ones((len(track.strength), 1))
     else:

@@ -1,7 +1,8 @@
-"""The texture of a material: a tile that repeats without a seam, decoded from a latent.
+"""The texture of a material: a tile that repeats without a seam, decoded from a latent that guided sampling has made.
 
-A latent, ``[3, side, 1.5 side]``, is a pyramid that is packed like a mipmap: the finest level on the left, the others below each
-other on the right. Two cells after the last level hold the mean colour and the toning. Its numbers have unit deviation.
+A latent, ``[3, side, 1.5 side]``, is a pyramid that is packed like a mipmap: the finest level on the left, the others below
+each other on the right. Two cells after the last level hold the mean colour and the *toning*, the slope by which colour
+follows brightness. All its numbers have unit deviation.
 """
 
 from collections.abc import Iterator, Sequence
@@ -18,24 +19,20 @@ from soundini.rendering.materials.patterns import channels, closed, shrunk, slop
 
 DEVIATIONS = (0.015, 0.023, 0.033, 0.04, 0.036, 0.026, 0.014)
 """Standard deviation of the brightness in each level of the pyramid, the finest first."""
-FINE_LEVELS = 3
 CHROMA = (0.15, 0.35, 0.5, 0.5, 0.45, 0.35, 0.25)
-"""Standard deviation of the colour in each level, as a fraction of that of the brightness."""
+"""Standard deviation of the colour in each level, as a share of that of the brightness."""
+TINT = (0.04, 0.12, 0.09)  # standard deviation of the mean colour along the colour axes
+TONING = 0.04  # standard deviation of the toning
+ZERO = 128
+"""Grey level that stands for 0 in a texture's file, which has the channels below each other."""
 COLOUR_AXES = ((0.56, 0.31, 0.05), (0.58, 0.0, -0.17), (0.58, -0.31, 0.10))
 """Red, green and blue of the principal axes of colours in photographs: brightness, blue to red, and green to magenta."""
-TINT = (0.04, 0.12, 0.09)
-"""Standard deviation of the mean colour along these axes."""
-TONING = 0.04
-"""Standard deviation of the slope by which colour follows brightness."""
-MAX_CHROMA = 2.5
-"""Limit of the colour along its two axes, which is approached smoothly."""
+_FINE_LEVELS = 3
+MAX_CHROMA = 2.5  # along the two axes of colour; it is approached smoothly
 GREEN = 0.3
-"""Fraction by which green is stronger than the axis says, and magenta weaker, as in nature."""
+"""Share by which green is stronger than its axis says, and magenta weaker, as in nature."""
 MEAN_BRIGHTNESS = -0.15
-SHADOW = 0.5
-"""Brightness below which colours fade to grey. CLIP would otherwise make every shadow violet."""
-ZERO = 128
-"""Level of a texture's file that stands for 0. The file has the latent's channels below each other."""
+SHADOW = 0.5  # brightness below which colours fade, or CLIP would make every shadow violet
 
 
 def cells(side: int) -> Iterator[tuple[slice, slice]]:
@@ -60,7 +57,7 @@ def tint_of(colour: Sequence[int]) -> np.ndarray:
 
 
 class Texture:
-    """A latent, and the tables that painting makes of it once."""
+    """A latent, with the tables that painting derives from it."""
 
     def __init__(self, latent: np.ndarray) -> None:
         self.latent = latent
@@ -71,8 +68,8 @@ class Texture:
     def read(cls, file: Path, colour: Sequence[int]) -> Texture:
         """Read a texture, and give it a mean colour."""
         try:
-            with Image.open(file) as picture:
-                levels = np.asarray(picture.convert("L"), np.float32)
+            with Image.open(file) as image:
+                levels = np.asarray(image.convert("L"), np.float32)
         except OSError as error:
             raise ModelError(
                 "cannot read {file}: {why}; fix it or reinstall the pack", file=file, why=error
@@ -87,7 +84,7 @@ class Texture:
         *levels, tint, toning = (self.latent[:, y, x] for y, x in cells(self.side))
         field = np.zeros_like(levels[-1])
         for number, level in reversed(list(enumerate(levels))):
-            deviation = DEVIATIONS[number] * (grain if number < FINE_LEVELS else 1)
+            deviation = DEVIATIONS[number] * (grain if number < _FINE_LEVELS else 1)
             scale = deviation * channels(1, CHROMA[number], CHROMA[number])
             field = (field if field.shape == level.shape else doubled(field)) + scale * level
         field -= field.mean((1, 2), keepdims=True)
@@ -101,24 +98,24 @@ class Texture:
 
     @cached_property
     def mean(self) -> np.ndarray:
-        """Its mean light, ``[3, 1, 1]``."""
-        return np.exp(self._logs.mean((1, 2), keepdims=True))
+        """The texture's mean linear light, ``[3, 1, 1]``."""
+        return np.exp(self._log_light.mean((1, 2), keepdims=True))
 
     @cached_property
-    def _logs(self) -> np.ndarray:
+    def _log_light(self) -> np.ndarray:
         return 2 * np.log(self.colours() + 0.03)
 
     @cached_property
     def _finest_relief(self) -> np.ndarray:
-        ratios = self._logs - np.log(self.mean)
+        ratios = self._log_light - np.log(self.mean)
         # Blotches would hide the form of a thing.
         coarse = closed(averaged(ratios, self.side // 8))
         steps = np.arange(self.side) * 8 / self.side
         spread = np.maximum(1 - np.abs(steps[:, None] - np.arange(9)), 0).astype(np.float32)
         blotches = np.roll(spread @ coarse @ spread.T, self.side // 16, (1, 2))
-        slope = self.side / 128 * slopes(self._logs.mean(0))
+        slope = self.side / 128 * slopes(self._log_light.mean(0))
         return np.concatenate([ratios - 0.6 * blotches, slope])
 
     def _relief(self, side: int) -> np.ndarray:
-        """Return a closed tile of at most so many texels: the logarithm of the ratio to the mean light, and its slope."""
+        """Return a repeating table of at most ``side`` texels: 3 planes of the log ratio to the mean light, and 2 of slope."""
         return closed(shrunk(self._finest_relief, side))

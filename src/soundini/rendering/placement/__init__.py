@@ -1,1 +1,1 @@
-"""Where an edit stands in each shot. Effects, materials, sampling and the page all read it here."""
+"""Decide where an edit stands in each shot. Effects, materials, sampling and the web app all read that here."""

@@ -1,4 +1,7 @@
-"""Where a surface shows if its region is not the ground or the sky that it needs."""
+"""Mattes for a surface whose region is not the ground or the sky that it needs, such as a sea in a shot without a floor.
+
+The surface then lies on whatever ground or sky the frame has, or else in a *band* along the frame's bottom or top.
+"""
 
 import numpy as np
 
@@ -19,24 +22,30 @@ MISSING = {
         {"option": Option("region")},
     ),
 }
-_EDGES = {"ground": (0.6, 0.66), "sky": (0.5, 0.0)}
-"""Rows at which a missing part begins to show and at which it is opaque, as shares of the height."""
-_SIDES, _SWELL = 0.06, 0.1
-"""How much nearer the edge of what rises is at the walls, and the range of its swell, as shares of the height."""
+"""The warning for each part that a shot lacks."""
+_EDGE_ROWS = {"ground": (0.6, 0.66), "sky": (0.5, 0.0)}
+"""Rows at which a band begins to show and at which it is opaque, in frame heights."""
+_EDGE_CURVATURE = 0.06  # how much lower the ground's edge is at the frame's sides, in frame heights
+_EDGE_SWELL = 0.1  # range of the noise on that edge, in frame heights
 
 
 def band_of(part: str, size: tuple[int, ...], lowered: np.ndarray | float = 0.0) -> np.ndarray:
-    """Return the matte of a band along the bottom or the top of a picture, with its edge lowered by shares of the height."""
+    """Return the matte of the band for the ground or the sky, with its edge lowered by some frame heights."""
     rows = np.linspace(0, 1, size[0], dtype=np.float32)[:, None] + np.zeros(size[1], np.float32)
-    return smoothstep(rows - np.float32(lowered), *_EDGES[part])
+    return smoothstep(rows - np.float32(lowered), *_EDGE_ROWS[part])
 
 
 def stand_in_matte(staging: Staging, scene: Scene, grown: float, *, swells: bool) -> np.ndarray:
-    """Return the scene's own ground or sky, or the band that stands in for it."""
+    """Return the matte of the scene's own ground or sky, or of the band that stands in for it.
+
+    Args:
+        grown: how far a band of ground has risen, 0 to 1.
+        swells: whether the band's edge moves, as that of water does.
+    """
     if staging.mode == "surface":
         return scene.layers.ground if staging.part == "ground" else scene.layers.sky
     if staging.part == "ground":
-        lowered = (1 - grown) * (1 - _EDGES["ground"][0]) + _far_edge(scene, swells=swells)
+        lowered = (1 - grown) * (1 - _EDGE_ROWS["ground"][0]) + _far_edge(scene, swells=swells)
         standing = things_alpha(scene.layers) if staging.is_tabletop else scene.layers.front
         return band_of("ground", scene.size, lowered) * (1 - standing)
     above = scene.enlarged(smoothstep(blur(scene.coarse_parts("ground", "water"), 4), 0.5, 0))
@@ -44,10 +53,10 @@ def stand_in_matte(staging: Staging, scene: Scene, grown: float, *, swells: bool
 
 
 def _far_edge(scene: Scene, *, swells: bool) -> np.ndarray:
-    """Return how far the edge lies below its usual row in each column. A straight one would look ruled."""
+    """Return how far a band's edge lies below its usual row in each column. A straight edge would look ruled."""
     height, width = scene.size
     columns = np.arange(width, dtype=np.float32)[None]
-    at = np.full_like(columns, scene.moment.camera[1]), columns
-    swell = scene.noise("far edge", 0.4 * height, at, period=1.2 * swells) - 0.5
-    tilt = _SIDES * np.tanh(scene.moment.camera[1] / height / _SIDES)
-    return _SIDES * ((2 * columns / width - 1) ** 2 - 0.4) + _SWELL * swell + tilt
+    positions = np.full_like(columns, scene.moment.camera[1]), columns
+    swell = scene.noise("far edge", 0.4 * height, positions, period=1.2 * swells) - 0.5
+    tilt = _EDGE_CURVATURE * np.tanh(scene.moment.camera[1] / height / _EDGE_CURVATURE)
+    return _EDGE_CURVATURE * ((2 * columns / width - 1) ** 2 - 0.4) + _EDGE_SWELL * swell + tilt

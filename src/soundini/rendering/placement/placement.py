@@ -1,4 +1,8 @@
-"""The placement of one sound's edit in each shot: its camera, plane, sites and occluders."""
+"""The *placement* of one sound's edit in each shot: where it stands, how it moves with the camera, and what hides it.
+
+Effects, materials and sampling all ask it, so they agree. A sound's *picture* is what is shown for it, such as a sea, and its
+*look* describes that picture. A *site* is where a fire or a bolt stands, and a *layout* holds a frame's horizon and sites.
+"""
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
@@ -9,15 +13,11 @@ from typing import Any
 import numpy as np
 
 from soundini.base.boxes import Box
-from soundini.base.resize import shrink, size_within
+from soundini.base.resize import shrink
 from soundini.config.pointing import Point, parse_place
 from soundini.config.recipe import Recipe
-from soundini.config.section import Section
-from soundini.kit.compose import Composition, Take
 from soundini.kit.effect import Effect
-from soundini.kit.ground import vanishing_row
 from soundini.kit.layout import ShotLayout
-from soundini.kit.scene import Moment, Scene
 from soundini.kit.water import HAS_GROUND
 from soundini.rendering.placement.bands import band_of
 from soundini.rendering.placement.kept import KeptInShot
@@ -31,12 +31,11 @@ from soundini.rendering.placement.plane import (
     find_facing,
     track_plane,
 )
+from soundini.rendering.placement.probe import Probe
 from soundini.rendering.placement.region import Region
 from soundini.rendering.placement.sites import (
     Site,
     find_pieces,
-    measure_cover,
-    measure_headroom,
     point_in_frame,
     point_on_stage,
 )
@@ -47,7 +46,6 @@ from soundini.scene.footage import Footage, Seen
 from soundini.scene.framing import Framing
 from soundini.scene.layers import bystanders
 from soundini.scene.masks.parts import BACKGROUND, has_alpha, names_in
-from soundini.scene.mattes import Mattes
 from soundini.scene.parts import FOREGROUND, LIVING, PARTS, total_share
 from soundini.scene.picture import find_backdrop
 from soundini.scene.shot import ShotFootage
@@ -55,38 +53,28 @@ from soundini.scene.stock import motion_blur
 from soundini.sound.hearing.looks import blazes
 from soundini.sound.hearing.table import Look
 
-SAMPLES = 3
-"""Frames of a shot in which the parser looks at a region."""
-ZONES = (("sky",), ("ground", "water"))
-"""Parts of the scene in which some sounds cannot be."""
-MOSTLY = 0.75
-"""Fraction of a region from which it lies in a zone, and fraction of the frame from which it is the whole scene."""
-BACKDROP_BORDER = 0.3
-"""Fraction of the frame's border that a backdrop covers. A shape that is painted on a wall has a form of its own."""
-SMALL_HOLE = 0.2
-"""Fraction of the frame up to which a mask only leaves something out, rather than choosing a place for the effect."""
-PLANE_ROWS = 90
-"""Rows of the masks that a plane is fitted to."""
-HIDDEN = 0.35
-"""Share of a site from which what is kept hides it."""
-TRIED_STRIKES = 6
-"""Strikes whose sites are tried, since each has another."""
-DETOUR = 0.15
-"""Hidden share that a site accepts to stay one frame height nearer to where its effect would stand."""
+_SAMPLED_FRAMES = 3  # of a shot, in which the parser looks at a region
+_ZONES = (("sky",), ("ground", "water"))  # parts of the scene in which some sounds cannot be shown
+_MOSTLY = 0.75  # share of a region that puts it in a zone, and of the frame that is the whole scene
+_BACKDROP_BORDER = 0.3
+"""Share of the frame's border that a plain backdrop covers. A shape that is painted on a wall covers less."""
+_SMALL_HOLE = 0.2
+"""Share of the frame up to which a mask only leaves something out, rather than choosing where the effect goes."""
+_PLANE_ROWS = 90  # of the masks that a plane is fitted to
 
-_Save = Callable[[list[ShotLayout]], None]
-RegionTest = Callable[[np.ndarray, np.ndarray], bool]
-"""Judges a region by the probabilities of the parts in a frame, and its mask between the bars."""
+type _Save = Callable[[list[ShotLayout]], None]
+type _Planes = tuple[list[TiledPlane], Iterator[TiledPlane]]  # tracked so far, and still to come
+type RegionTest = Callable[[np.ndarray, np.ndarray], bool]
+"""Judges a region by the probabilities of the scene's parts in a frame, and by its mask between the black bars."""
 
 
 @dataclass(frozen=True, eq=False)
 class Placement:
-    """Where an edit stands in one shot. Frames have their numbers in the video, and all is found when it is first asked for.
+    """Where an edit stands in one shot. Frames have their numbers in the video. Each answer is found when it is first needed.
 
     Args:
-        shot: with the camera's way.
         region: in all frames of the footage.
-        point: the frame of the shot in which the user pointed, and where.
+        point: the frame of the shot in which the user pointed with ``effect.place``, and the point.
         stagings: of the pictures that were asked about, or that a job has stored.
     """
 
@@ -101,9 +89,7 @@ class Placement:
     _verdicts: dict[RegionTest | tuple[Effect, ...], bool] = field(default_factory=dict, init=False)
     _sites: dict[tuple[Effect, int], list[Site]] = field(default_factory=dict, init=False)
     _vantages: dict[float, Vantage] = field(default_factory=dict, init=False)
-    _planes: dict[tuple[Facing, str], tuple[list[TiledPlane], Iterator[TiledPlane]]] = field(
-        default_factory=dict, init=False
-    )
+    _planes: dict[tuple[Facing, str], _Planes] = field(default_factory=dict, init=False)
 
     @property
     def frames(self) -> range:
@@ -115,8 +101,8 @@ class Placement:
 
     @property
     def is_edited(self) -> bool:
-        """Whether the shot was not spared when regions were chosen."""
-        return bool(self._suited) or not self.region.suited
+        """Whether the shot has a region. When soundini chooses the regions, it may spare a shot."""
+        return bool(self._suited_parts) or not self.region.suited
 
     @property
     def spills(self) -> bool:
@@ -125,7 +111,7 @@ class Placement:
 
     @property
     def is_given(self) -> bool:
-        """Whether the user has chosen the region as the place of the edit. Otherwise an effect finds its own."""
+        """Whether the user's region says where the edit stands. Otherwise an effect finds its own site."""
         if self.region.chosen and not self.region.is_object:
             return False
         return self.has_edge and not self.only_leaves_out
@@ -133,23 +119,18 @@ class Placement:
     @property
     def has_edge(self) -> bool:
         """Whether the region is less than the whole frame."""
-        return self._first_mask[0] < 1
+        return self._first_mask_levels[0] < 1
 
     @property
     def only_leaves_out(self) -> bool:
         """Whether the region only spares something small, such as a logo or a subtitle."""
-        return not self.recipe.region.spread and self._first_mask[1] > 1 - SMALL_HOLE
-
-    @property
-    def is_background(self) -> bool:
-        """Whether the background was chosen as the region, because no part suits the sound better."""
-        return self._suited == [BACKGROUND]
+        return not self.recipe.region.spread and self._first_mask_levels[1] > 1 - _SMALL_HOLE
 
     @cached_property
-    def _first_mask(self) -> tuple[float, float]:
+    def _first_mask_levels(self) -> tuple[float, float]:
         """The minimum and the mean of the first mask of the shot that is not empty."""
-        rows = range(self.shot.first, self.shot.first + len(self.shot))
-        mask = self.region.masks[next((i for i in rows if self.region.bounds[i]), rows[0])]
+        masked = (row for row in self._rows if self.region.bounds[row])
+        mask = self.region.masks[next(masked, self.shot.first)]
         return float(mask.min()), float(mask.mean())
 
     def samples(self) -> Iterator[tuple[np.ndarray, np.ndarray]]:
@@ -157,22 +138,22 @@ class Placement:
         shot, region = self.shot, self.region
         frames = dict.fromkeys([*shot.views, *shot.copies])
         masked = (frame for frame in frames if region.bounds[shot.first + frame] is not None)
-        for frame in islice(masked, SAMPLES):
+        for frame in islice(masked, _SAMPLED_FRAMES):
             mask = shot.stage(frame).inside(region.masks[shot.first + frame])
             yield self.footage.mattes.parts(shot.picture(frame)), mask
 
     def is_a(self, test: RegionTest) -> bool:
-        """Return whether the region is an object, or passes a test in any sample. The parser loses a figure in some frames."""
+        """Return whether the region is an object, or passes a test in any sampled frame. The parser loses figures in some."""
         if test not in self._verdicts:
             self._verdicts[test] = self.region.is_object or any(test(*x) for x in self.samples())
         return self._verdicts[test]
 
     @cached_property
     def zone(self) -> tuple[str, ...]:
-        """The one of :data:`ZONES` in which the region lies, if any. An object or a whole frame can be made of anything."""
+        """The parts of the sky or the ground, if the region lies in one of these. An object or a whole frame does not."""
         region = self.region
         if region.named:  # the parser can see something else in a small copy of the frame
-            return next((zone for zone in ZONES if {*names_in(region.named)} <= {*zone}), ())
+            return next((zone for zone in _ZONES if {*names_in(region.named)} <= {*zone}), ())
         if region.is_object or region.masks[self.shot.first].min() > 0:
             return ()
         if (sample := next(self.samples(), None)) is None:
@@ -180,15 +161,16 @@ class Placement:
         parts, mask = sample
         mask = shrink(mask, (parts.shape[2], parts.shape[1]))
         shares = (parts * mask).sum((1, 2)) / (mask.sum() + 1e-6)
-        return next((zone for zone in ZONES if shares[np.isin(PARTS, zone)].sum() > MOSTLY), ())
+        return next((zone for zone in _ZONES if shares[np.isin(PARTS, zone)].sum() > _MOSTLY), ())
 
     @cached_property
     def occluders(self) -> tuple[str, ...]:
-        """The kinds of figure that can stand in front of the region, whenever they enter. It is not meant for them."""
-        names = self._suited or names_in(self.region.chosen or self.region.named)
+        """The kinds of figure that stay in front of the edit whenever they enter, because the region is not meant for them."""
+        names = self._suited_parts or names_in(self.region.chosen or self.region.named)
         if self.region.is_object or (names and BACKGROUND not in names):
             return tuple(kind for kind in FOREGROUND if kind not in names)
-        if not self.is_background and any(not bystanders(*sample) for sample in self.samples()):
+        is_background = self._suited_parts == [BACKGROUND]
+        if not is_background and any(not bystanders(*sample) for sample in self.samples()):
             return ()
         return FOREGROUND if self.spills and not names else LIVING
 
@@ -209,7 +191,7 @@ class Placement:
         plain = find_backdrop(shot.picture(frame))
         mask = shrink(shot.stage(frame).inside(region.masks[shot.first + frame]), plain.shape[::-1])
         border = np.concatenate([mask[0], mask[-1], mask[:, 0], mask[:, -1]])
-        return bool(border.mean() > BACKDROP_BORDER and mask[plain].sum() > mask[~plain].sum())
+        return bool(border.mean() > _BACKDROP_BORDER and mask[plain].sum() > mask[~plain].sum())
 
     @cached_property
     def kept(self) -> KeptInShot:
@@ -221,11 +203,13 @@ class Placement:
         return self.stagings[look]
 
     def _stage(self, look: Look) -> Staging:
-        """Stage a picture, unless the user has said where it goes."""
-        region = self.region.suited[self.shot.first] if self.region.suited else ""
-        is_put = self.point or self.region.added is not None
-        if self.is_given or (is_put and region != WORLD if blazes(look) else not region):
-            return Staging("site" if blazes(look) else "surface", region)
+        """Decide how a picture is shown, unless the user has said where it goes."""
+        region = self._suited_region
+        has_own_site = (self.point or self.region.added is not None) and region != WORLD
+        if blazes(look) and (self.is_given or has_own_site):
+            return Staging("site", region)
+        if not blazes(look) and (self.is_given or not region):
+            return Staging("surface", region)
         staging = stage(self.framing, look, self.recipe, region)
         if not staging.is_world:
             return staging
@@ -236,12 +220,12 @@ class Placement:
 
     @cached_property
     def stance(self) -> Stance:
-        cast, rows = self.region.cast, range(self.shot.first, self.shot.first + len(self.shot))
-        return Stance.of([*map(cast.stance, rows)] if cast else [], self.shot, self.framing)
+        cast = self.region.cast
+        return Stance.of([*map(cast.stance, self._rows)] if cast else [], self.shot, self.framing)
 
     def vantage(self, staging: Staging) -> Vantage:
-        """Return the camera of a place. Behind a subject without feet, that moves with the background."""
-        if staging.horizon not in self._vantages:
+        """Return the camera of a new background. If the subject's feet are not seen, it moves with the filmed background."""
+        if (horizon := staging.horizon) not in self._vantages:
             moves = np.diff(self.shot.moved, axis=0).tolist()
 
             def motion(frame: int, row: float, column: float) -> tuple[float, float, float]:
@@ -249,17 +233,25 @@ class Placement:
                     return self._survey.shot.ground_motion(frame, row, column)
                 return *moves[frame], 0
 
-            self._vantages[staging.horizon] = Vantage.of(
-                self.shot, staging.horizon, self.stance, motion
-            )
-        return self._vantages[staging.horizon]
+            self._vantages[horizon] = Vantage.of(self.shot, horizon, self.stance, motion)
+        return self._vantages[horizon]
 
     @property
-    def _suited(self) -> list[str]:
-        return names_in(parts_in(self.region.suited[self.shot.first])) if self.region.suited else []
+    def _suited_region(self) -> str:
+        """The region that soundini chose for this shot, if it did."""
+        return self.region.suited[self.shot.first] if self.region.suited else ""
+
+    @property
+    def _suited_parts(self) -> list[str]:
+        return names_in(parts_in(self._suited_region))
+
+    @property
+    def _rows(self) -> range:
+        """The indices of the shot's frames in the footage."""
+        return range(self.shot.first, self.shot.first + len(self.shot))
 
     def choose_facing(self, look: Look) -> Facing:
-        """Tell how the surface of a picture faces the camera."""
+        """Choose how the surface of a picture faces the camera."""
         staging = self.staging(look)
         if staging.part == "ground":
             return FLOOR
@@ -268,33 +260,30 @@ class Placement:
         if staging.part:
             return CEILING
         parts = look.parts
-        seen, is_open = self._facing
+        parsed, may_overrule = self._parsed_facing
         if parts[:1] == ("sky",):  # clouds do not lie on the ground
-            return VEIL if seen is FLOOR else CEILING if is_open else seen
-        return FLOOR if "water" in parts and is_open and seen is not CEILING else seen
+            return VEIL if parsed is FLOOR else CEILING if may_overrule else parsed
+        return FLOOR if "water" in parts and may_overrule and parsed is not CEILING else parsed
 
     def find_plane(self, look: Look, frame: int) -> np.ndarray:
         """Return the homography from (x, y, 1), in fractions of a frame that has a mask, to the tiles of a picture's plane."""
-        facing, part = self.choose_facing(look), self.staging(look).part
-        shot = self.shot
-        if (facing, part) not in self._planes:
-            size = max(2, round(PLANE_ROWS * shot.frame_aspect)), PLANE_ROWS
-            region, rows = self.region, range(shot.first, shot.first + len(shot))
-            masks = (shrink(region.masks[row], size) for row in rows)
-            if part:
-                band, spares = band_of(part, size[::-1]), BACKGROUND in self._suited
-                masks = (
-                    band * mask if spares and (band * mask).max() > 0.5 else band for mask in masks
-                )
-            vanishing = _find_vanishing_rows(self._survey, shot) if facing is FLOOR else None
-            advances = self._survey.advances if facing is FLOOR else ()
-            self._planes[facing, part] = (
-                [],
-                track_plane(masks, shot.matches, facing, vanishing, advances),
-            )
-        planes, later = self._planes[facing, part]
-        planes += islice(later, max(0, self.frames.index(frame) + 1 - len(planes)))
-        return planes[self.frames.index(frame)].homography @ np.diag([shot.frame_aspect, 1, 1])
+        key, index = (self.choose_facing(look), self.staging(look).part), self.frames.index(frame)
+        if key not in self._planes:
+            self._planes[key] = [], self._track_plane(*key)
+        planes, later = self._planes[key]
+        planes += islice(later, max(0, index + 1 - len(planes)))
+        return planes[index].homography @ np.diag([self.shot.frame_aspect, 1, 1])
+
+    def _track_plane(self, facing: Facing, part: str) -> Iterator[TiledPlane]:
+        size = max(2, round(_PLANE_ROWS * self.shot.frame_aspect)), _PLANE_ROWS
+        masks = (shrink(self.region.masks[row], size) for row in self._rows)
+        if part:  # the picture lies in a band, and not in its region
+            band, spares_figures = band_of(part, size[::-1]), BACKGROUND in self._suited_parts
+            masks = (band * x if spares_figures and (band * x).max() > 0.5 else band for x in masks)
+        if facing is not FLOOR:
+            return track_plane(masks, self.shot.matches, facing)
+        vanishing = self._survey.find_vanishing_rows()
+        return track_plane(masks, self.shot.matches, facing, vanishing, self._survey.advances)
 
     def find_road_flows(self, frame: int, box: Box, size: tuple[int, int]) -> np.ndarray | None:
         """Return the ground's flow to the next frame and back in a resized crop, ``[2, 2, h, w]``, if the camera drives."""
@@ -308,7 +297,7 @@ class Placement:
         return np.stack([np.real(moves) / across, np.imag(moves) / down], 1)
 
     def lay_out(self, effects: Sequence[Effect]) -> list[ShotLayout]:
-        """Return the layout of each frame, in which some effects are drawn."""
+        """Return the layout of each frame, with the sites of some effects."""
         key = tuple(effects)
         if key not in self._layouts:
             self._layouts[key] = self._survey.lay_out(effects, self._aim(effects))
@@ -324,40 +313,31 @@ class Placement:
             self._unsaved[(effect,)] = save
 
     def find_headroom(self, effect: Effect) -> float:
-        """Return the factor on the height of an effect's own site at which something opaque leaves the subject in view.
+        """Return the factor on the height of an effect's own site at which opaque flames leave the subject in view.
 
         One factor serves the whole shot, so that nothing shrinks as people move. The user's size applies on top of it.
         """
         if self.is_given:
             return 1.0
-        settings, layouts, factors = effect.read_settings({}), self.lay_out([effect]), []
-        for view in self._survey.shot.views:
-            seen = Seen(view.picture, Mattes(view.shares))
-            scene = self._stage_scene(effect, settings, seen, layouts, view.frame, 0, view.frame)
-            if spot := effect.spot_in(scene):
-                depth = scene.depth_of(spot.row * scene.size[0])
-                figures, in_front = (scene.layers.hiding(row, LIVING) for row in (0, depth))
-                factors.append(measure_headroom(figures, in_front, spot))
-        return float(np.quantile(factors or [1], 0.25))
+        return self._probe(self.lay_out([effect])).find_headroom(effect, self._survey.shot.views)
 
     def find_sites(
         self, effect: Effect, seen: Seen, frame: int, strike: int, onset: int
     ) -> list[Site]:
-        """Return where an effect stands at its full amount, whoever draws it: in the user's region, or at its own spot.
+        """Return where an effect stands at its full amount, drawn or sampled: in the user's region, or at its own site.
 
         Args:
-            strike: the number of the last strike, and ``onset`` its frame.
+            strike: the number of the last onset, and ``onset`` its frame.
         """
-        settings = effect.read_settings(self.recipe.effect.settings)
-        row = frame - self.footage.frames.start
+        row, first = frame - self.footage.frames.start, self.frames.start
         if self.is_given:
-            size = getattr(settings, "size", 1.0)
+            size = getattr(effect.read_settings(self.recipe.effect.settings), "size", 1.0)
             sites = find_pieces(self.region.masks[row], self.occluders)
             return [replace(x, width=size * x.width, height=size * x.height) for x in sites]
         if (effect, frame) not in self._sites:
-            self._sites[effect, frame] = self._find_own_site(
-                effect, settings, seen, frame, strike * effect.strikes, onset
-            )
+            probe = self._probe(self.lay_out([effect]))
+            site = probe.find_site(effect, seen, frame - first, strike, max(0, onset - first))
+            self._sites[effect, frame] = [site] if site else []
         added = self.region.added
         return self._sites[effect, frame] + ([] if added is None else find_pieces(added[row], ()))
 
@@ -376,117 +356,56 @@ class Placement:
         )
 
     def is_hidden(self, effects: Sequence[Effect]) -> bool:
-        """Return whether what is kept hides the site of one of some effects."""
+        """Return whether what the user has kept hides the site of one of some effects."""
+        if self.region.kept is None or self.is_given:
+            return False
         if (key := tuple(effects)) not in self._verdicts:
-            self._verdicts[key] = self._may_hide and bool(
-                self._find_hidden(effects, self.lay_out(effects))
-            )
+            self._verdicts[key] = bool(self._find_free_point(effects, self.lay_out(effects)))
         return self._verdicts[key]
 
     @cached_property
-    def _facing(self) -> tuple[Facing, bool]:
+    def _parsed_facing(self) -> tuple[Facing, bool]:
         """The facing that the parser sees, and whether water or clouds may overrule it."""
         if (sample := next(self.samples(), None)) is None:
             return UPRIGHT, True
         parts, mask = sample
-        seen = FLOOR if "ground" in self.zone else find_facing(parts, mask)
-        return seen, mask.mean() < MOSTLY and bool(self.zone or not self.region.named)
+        facing = FLOOR if "ground" in self.zone else find_facing(parts, mask)
+        return facing, mask.mean() < _MOSTLY and bool(self.zone or not self.region.named)
 
     @property
     def _survey(self) -> Survey:
         return survey_shot(self.footage, self.shot)
 
+    def _probe(self, layouts: Sequence[ShotLayout]) -> Probe:
+        return Probe(self.footage, self.shot, self.recipe, layouts)
+
     def _aim(self, effects: Sequence[Effect]) -> Track:
-        """Follow the point at which effects stand: the user's, or one beside what is kept, if that hides their own."""
+        """Track the point at which effects stand: the user's, or one beside what is kept. Without one they choose their own."""
         survey = self._survey
         if self.is_given:
             return []
         if self.point and any(effect.spot for effect in effects):
             frame, point = self.point
-            return survey.shot.track(
-                frame, *point_on_stage(self.shot.level, frame, point.x, point.y)
-            )
-        if not self._may_hide or not (
-            found := self._find_hidden(effects, survey.lay_out(effects, []))
-        ):
+            row, column = point_on_stage(self.shot.level, frame, point.x, point.y)
+            return survey.shot.track(frame, row, column)
+        if self.region.kept is None:
             return []
-        frame, costs = found
-        row, column = (
-            (int(at) + 0.5) / len(costs) for at in np.unravel_index(costs.argmin(), costs.shape)
-        )
-        return survey.shot.track(frame, row, column)
+        free = self._find_free_point(effects, survey.lay_out(effects, []))
+        return survey.shot.track(*free) if free else []
 
-    @property
-    def _may_hide(self) -> bool:
-        return self.region.kept is not None and not self.is_given
-
-    def _find_hidden(
+    def _find_free_point(
         self, effects: Sequence[Effect], layouts: Sequence[ShotLayout]
-    ) -> tuple[int, np.ndarray] | None:
-        """Find a site that is hidden in the middle of the shot. Return that frame, and how badly each place would suit it."""
+    ) -> tuple[int, float, float] | None:
+        """Return the frame, row and column of a better point, if what is kept hides a site in the middle of the shot."""
         assert self.region.kept is not None
         views = self._survey.shot.views
         view = views[len(views) // 2]
-        stage = self.shot.level.stage(view.frame)
         kept = self.region.kept[self.shot.first + view.frame]
-        kept = stage.levelled(stage.fitted(kept, view.colors.shape[:2]))
-        seen = Seen(view.picture, Mattes(view.shares))
-        rows, columns = (np.indices(kept.shape) + 0.5) / len(kept)
-        border = np.minimum(
-            np.minimum(rows - 0.25, 1.08 - rows), np.minimum(columns, columns[:, ::-1])
-        )
-        for effect in effects:
-            settings = effect.read_settings(self.recipe.effect.settings)
-            for strike in range(TRIED_STRIKES if effect.strikes else 1):
-                scene = self._stage_scene(
-                    effect, settings, seen, layouts, view.frame, strike, view.frame
-                )
-                if (spot := effect.spot_in(scene)) is None:
-                    continue
-                cover = measure_cover(kept, spot)
-                away = np.hypot(rows - spot.row, columns - spot.column)
-                if cover.flat[away.argmin()] > HIDDEN:
-                    floats = spot.is_foot * (1 - view.parts("ground", "water") * (1 - kept))
-                    crowd = measure_cover(view.parts(*LIVING), spot)
-                    return view.frame, cover + crowd + DETOUR * (away + floats) + (border < 0.2)
-        return None
-
-    def _find_own_site(
-        self, effect: Effect, settings: Section, seen: Seen, frame: int, strike: int, onset: int
-    ) -> list[Site]:
-        assert seen.mattes is not None
-        shot, first = self.shot.level, self.frames.start
-        stage = shot.stage(frame - first, self.footage.camera.pixel_aspect)
-        size = size_within(
-            [*map(round, stage.size_of(seen.picture.shape[:2]))], self.recipe.region.detail
-        )
-        picture = stage.unfaded(
-            stage.levelled(stage.fitted(seen.picture, (max(16, size[0]), max(16, size[1]))))
-        )
-        staged = Seen(picture, seen.mattes.levelled(stage))
-        layouts = self.lay_out([effect])
-        scene = self._stage_scene(
-            effect, settings, staged, layouts, frame - first, strike, max(0, onset - first)
-        )
-        if (spot := effect.spot_in(scene)) is None:
-            return []
-        height = scene.size[0]
-        site = Site.from_stage(
-            shot, frame - first, spot, scene.depth_of(spot.row * height) / height
-        )
-        # A vehicle that burns is not in front of its fire.
-        is_near = (
-            np.hypot(
-                scene.coarse_grid[0] - spot.row * height,
-                scene.coarse_grid[1] - spot.column * height,
-            )
-            < 0.05 * height
-        )
-        burns = not effect.strikes and (scene.coarse_parts("vehicle")[is_near] > 0.5).any()
-        return [replace(site, occluders=LIVING) if burns else site]
+        point = self._probe(layouts).find_free_point(effects, view, kept)
+        return point and (view.frame, *point)
 
     def find_motion_blur(self, frame: int, picture: np.ndarray, seen: Seen) -> np.ndarray | None:
-        """Return the kernel by which the camera's motion has blurred a frame, given its picture at any size."""
+        """Return the kernel by which the camera's motion has blurred a frame, given its image at any size."""
         moved = self.shot.moved
         if len(moved) < 2 or seen.mattes is None:
             return None
@@ -494,48 +413,12 @@ class Placement:
         right, down = (moved[row] - moved[row - 1]).tolist()
         return motion_blur(picture, total_share(seen.mattes.parts, *FOREGROUND), (right, down))
 
-    def _stage_scene(
-        self,
-        effect: Effect,
-        settings: Section,
-        staged: Seen,
-        layouts: Sequence[ShotLayout],
-        frame: int,
-        strike: int,
-        onset: int,
-    ) -> Scene:
-        """Return the scene in which an effect would be drawn without a mask. Frames count from the shot's first."""
-        moved = len(staged.picture) * self.shot.level.moved
-        camera, since = (
-            tuple(each.tolist()) for each in (moved[frame], moved[frame] - moved[onset])
-        )
-        time = float(self.footage.times[self.shot.first + frame])
-        take = Take(
-            effect,
-            settings,
-            1.0,
-            [Moment(time, strike=strike, camera=camera, camera_since_onset=since)],
-        )
-        whole = np.ones(staged.picture.shape[:2], np.float32)
-        return Composition(
-            staged, whole, [take], seed=self.recipe.seed, spread=False, layout=layouts[frame]
-        ).scene
-
-
-def _find_vanishing_rows(survey: Survey, shot: ShotFootage) -> list[float] | None:
-    """Return the row of each frame at which the ground would vanish, or None if the shot shows none."""
-    layout, level = survey.shot.layout, shot.level
-    if layout.ground <= HAS_GROUND:
-        return None
-    rows = (vanishing_row(layout.horizon + down) for down in level.moved[:, 1])
-    return [point_in_frame(level, n, row, level.aspect / 2)[1] for n, row in enumerate(rows)]
-
 
 class Placements:
     """The :class:`Placement` of each shot of some footage.
 
-    Of the points of ``effect.place``, the last one in a shot counts. One without a moment is for all other shots, and one
-    outside the footage is taken for the nearest frame.
+    Of the points of ``effect.place``, the last one in a shot counts. A point without a moment serves all other shots, and one
+    outside the footage belongs to the nearest frame.
     """
 
     def __init__(self, footage: Footage, recipe: Recipe, region: Region | None = None) -> None:
@@ -550,9 +433,11 @@ class Placements:
         timed.sort(key=lambda item: 0 <= item[0] < count)
         self.shots: list[Placement] = []
         for shot in footage.camera.shots:
-            own = [(0, point) for point in points if point.moment is None]
-            own += [(min(max(row, 0), count - 1) - shot.first, point) for row, point in timed]
-            last = next((each for each in own[::-1] if 0 <= each[0] < len(shot)), None)
+            candidates = [(0, point) for point in points if point.moment is None]
+            candidates += [
+                (min(max(row, 0), count - 1) - shot.first, point) for row, point in timed
+            ]
+            last = next((each for each in candidates[::-1] if 0 <= each[0] < len(shot)), None)
             self.shots.append(Placement(footage, shot, region, recipe, last))
         self._of_row = [each for each in self.shots for _ in range(len(each.shot))]
 
@@ -561,7 +446,7 @@ class Placements:
 
     @property
     def first(self) -> Placement:
-        """That of the first shot with a mask."""
+        """The placement of the first shot that has a mask."""
         rows = (row for row, box in enumerate(self.region.bounds) if box is not None)
         return self._of_row[next(rows, 0)]
 
@@ -579,6 +464,8 @@ class Placements:
 
 @dataclass(frozen=True)
 class _Layouts(Sequence[ShotLayout]):
+    """The layout of each frame of the footage. A shot is surveyed only when one of its frames is read."""
+
     placements: Sequence[Placement]
     effects: Sequence[Effect]
 

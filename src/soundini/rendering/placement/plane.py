@@ -1,4 +1,7 @@
-"""The plane that tiles lie on, and how it moves through a shot. Lengths are heights of the frame as it is shown."""
+"""Fit a plane to the region on which a texture is tiled, and track its homography through a shot.
+
+Lengths are in frame heights. The *size* of a region is the root of its area.
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -10,40 +13,32 @@ from soundini.scene.advance import Advance
 from soundini.scene.matching import Match, agreement, median_move
 from soundini.scene.parts import PARTS
 
-SIZES = (0.15, 0.65)
-"""Sizes of a region, in frame heights, between which a material grows with it."""
-MAX_SLOPE = 3.0
-"""Limit of the change of scale over one frame height, for thin strips of ground."""
-FREE_DISTORTION = 0.3
-"""Distortion up to which a plane follows its surface exactly, as a fraction of the region's size."""
-LEAST_POINTS = 4
-"""Tracked points that a region needs for a motion of its own. With fewer, it moves with the background."""
-OUTLIER = (0.002, 0.25)
-"""Distance from a plane's motion at which a point counts half: a length, and a fraction of the usual move on it."""
-STIFFNESS = 2e-3
-"""Weight by which a plane resists turning and stretching against the background, where its points leave that open."""
-PARALLAX = 5.0
-"""Factor by which scenery may move faster than the background. What is faster passes in front of it."""
-HIDDEN = 0.85
-"""Fraction of its recent area below which a region is too hidden to say what its plane is like."""
-FORGETTING = 0.985
-"""Factor by which that area shrinks in each frame."""
-RELAXATION = 0.1
-"""Fraction by which more distortion is undone in each frame. Errors would otherwise add up in a long shot."""
+_REGION_SIZE_RANGE = (0.15, 0.65)  # within which tiles grow with their region
+_MAX_SLOPE = 3.0  # of the scale over one frame height, for thin strips of ground
+_FREE_DISTORTION = 0.3  # share of the region's size up to which a plane follows its surface exactly
+_RELAXATION = 0.1
+"""Share of any further distortion that is undone in each frame, so errors do not add up."""
+_MIN_POINTS = 4  # tracked in a region; with fewer, its plane moves with the background
+_OUTLIER_DISTANCE = 0.002  # from a plane's motion, at which a point counts half
+_OUTLIER_SHARE = 0.25  # of the usual move on the plane, which is added to that distance
+_STIFFNESS = 2e-3  # weight against turning and stretching, where the points leave that open
+_MAX_PARALLAX = 5.0  # factor on the background's speed; what is faster passes in front of the plane
+_MIN_VISIBLE = 0.85  # share of its recent area that a region must show to correct its plane
+_AREA_DECAY = 0.985  # factor on that recent area in each frame
 
 
 @dataclass(frozen=True)
 class Facing:
-    """How a surface faces the camera.
+    """How a surface faces the camera, and how a material looks on it.
 
     Args:
-        far: scale at the far edge of the region, where that at the near edge is 1.
+        far: the scale at the far edge of the region, where that at the near edge is 1.
         below: whether the near edge is the lower one.
-        tile: side of a tile at the near edge, as a fraction of the region's size (the root of its area).
-        grain: factor on the material's finest levels.
+        tile: the side of a tile at the near edge, as a share of the region's size.
+        grain: the factor on the material's finest detail.
         shading: how much of the surface's own light and shadow shows in the material, 0 to 1.
-        cover: opacity of the material.
-        ambient: fraction of the material's light that reaches the whole scene.
+        cover: the opacity of the material.
+        ambient: the share of the material's light that reaches the whole scene.
     """
 
     far: float
@@ -60,7 +55,7 @@ CEILING = Facing(far=0.6, below=False, tile=2.2, grain=0.5, shading=0.2, cover=1
 UPRIGHT = Facing(far=1.0, below=True, tile=1.6, grain=0.8, shading=0.6, cover=0.92, ambient=0.1)
 
 VEIL = Facing(far=1.0, below=True, tile=1.7, grain=0.7, shading=0.7, cover=0.68, ambient=0.6)
-"""For a region that is most of a scene, which has to stay visible."""
+"""A half-transparent material, for a region that is most of the scene. The scene has to stay visible."""
 
 
 def find_facing(probabilities: np.ndarray, mask: np.ndarray) -> Facing:
@@ -92,27 +87,23 @@ class TiledPlane:
         points = _points(mask)
         top, bottom = np.percentile(points[:, 1], (2, 98))
         near = bottom if facing.below else top
-        slope = min((1 - facing.far) / max(bottom - top, 1e-3), MAX_SLOPE)
+        slope = min((1 - facing.far) / max(bottom - top, 1e-3), _MAX_SLOPE)
         if vanishing is not None:
             slope = min(slope, 1 / max(near - vanishing, 1e-3))
         slope = slope if facing.below else -slope
-        tile = facing.tile * float(np.clip(region_size(mask), *SIZES))
+        tile = facing.tile * float(np.clip(region_size(mask), *_REGION_SIZE_RANGE))
         middle = mask.shape[1] / len(mask) / 2
-        rows = (
-            (1 / tile, 0, -middle / tile),
-            (0, 1 / tile, -near / tile),
-            (0, slope, 1 - slope * near),
-        )
-        return cls(facing, np.array(rows))
+        across, along = (1 / tile, 0, -middle / tile), (0, 1 / tile, -near / tile)
+        return cls(facing, np.array([across, along, (0, slope, 1 - slope * near)]))
 
     def move(self, match: Match, mask: np.ndarray) -> TiledPlane:
-        """Return the plane in the next frame, by the points that the camera has tracked from this one, and its region."""
+        """Return the plane in the next frame, given the points that were tracked into that frame, and the region's mask."""
         centring = _shift(np.array([-mask.shape[1] / len(mask) / 2, -0.5]))
         motion = np.linalg.solve(centring, _fit_motion(match, mask, self.facing) @ centring)
         return replace(self, homography=self.homography @ np.linalg.inv(motion))
 
     def slide(self, advance: Advance, mask: np.ndarray) -> TiledPlane:
-        """Return the plane in the next frame of a camera that drives. The tiles keep pace with the middle of the region.
+        """Return the plane in the next frame of a camera that drives forwards. The tiles keep pace with the region's middle.
 
         The ground's own homography would stretch them without end, because the plane has less perspective than the ground.
         """
@@ -126,12 +117,14 @@ class TiledPlane:
         """Move a much distorted plane towards a fresh one. The middle of the region stays where it is."""
         points = _points(mask)
         middle = points.mean(0)
-        ours, position = _centred(self.homography, middle)
+        current, position = _centred(self.homography, middle)
         fresh, _ = _centred(TiledPlane.fit(mask, self.facing, vanishing).homography, middle)
         wanted = _project(fresh, points)
-        apart = np.abs(_project(ours, points) - wanted).mean() / (np.abs(wanted).mean() + 1e-6)
-        blend = min(max(RELAXATION * (apart - FREE_DISTORTION), 0), 1)
-        return replace(self, homography=_shift(position) @ (ours + blend * (fresh - ours)))
+        distortion = np.abs(_project(current, points) - wanted).mean() / (
+            np.abs(wanted).mean() + 1e-6
+        )
+        blend = min(max(_RELAXATION * (distortion - _FREE_DISTORTION), 0), 1)
+        return replace(self, homography=_shift(position) @ (current + blend * (fresh - current)))
 
 
 def track_plane(
@@ -141,20 +134,20 @@ def track_plane(
     vanishing: Sequence[float] | None = None,
     advances: Sequence[Advance | None] = (),
 ) -> Iterator[TiledPlane]:
-    """Yield the plane of a region in each frame of a shot. It is laid where the region is first seen.
+    """Yield the plane of a region in each frame of a shot. The plane is fitted where the region is first seen.
 
     Args:
         vanishing: see :meth:`TiledPlane.fit`, for each frame.
-        advances: of the camera in each match, if the region is ground.
+        advances: the camera's forward motion from each frame to the next, if the region is ground.
     """
-    plane, largest = TiledPlane(facing, np.eye(3)), 0.0
+    plane, recent_area = TiledPlane(facing, np.eye(3)), 0.0
     for frame, mask in enumerate(masks):
         area, row = float(mask.mean()), vanishing[frame] if vanishing else None
-        if area and not largest:
+        if area and not recent_area:
             plane = TiledPlane.fit(mask, facing, row)
-        elif area > HIDDEN * largest and mask.max() > 0.5:
+        elif area > _MIN_VISIBLE * recent_area and mask.max() > 0.5:
             plane = plane.relax(mask, row)
-        largest = max(area, FORGETTING * largest)
+        recent_area = max(area, _AREA_DECAY * recent_area)
         yield plane
         if frame < len(advances) and (advance := advances[frame]):
             plane = plane.slide(advance, mask)
@@ -184,14 +177,14 @@ def _shift(by: np.ndarray) -> np.ndarray:
 
 
 def _centred(homography: np.ndarray, point: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-    """Scale and shift a homography so that it maps a point to (0, 0, 1). Also return where the point was."""
+    """Scale and shift a homography so that it maps a point to (0, 0, 1). Also return where it mapped the point before."""
     scaled = homography / max(homography[2] @ point, 1e-3)
     position = scaled[:2] @ point
     return _shift(-position) @ scaled, position
 
 
 def _fit_motion(match: Match, mask: np.ndarray, facing: Facing) -> np.ndarray:
-    """Return the homography from a frame to the next, around its middle: the background's, and what a region adds to it."""
+    """Return the homography to the next frame, around the frame's middle: the background's, plus the region's own."""
     tracks = match.tracks.astype(float)
     points, moves = np.ascontiguousarray(tracks[:, :4]).view(complex).T
     rows, columns = (
@@ -201,17 +194,15 @@ def _fit_motion(match: Match, mask: np.ndarray, facing: Facing) -> np.ndarray:
     weights = tracks[:, 4] * (cv2.erode(mask, np.ones((5, 5)))[rows, columns] > 0.5)
     background = match.motion.at(points)
     if facing is not UPRIGHT:
-        fastest = PARALLAX * np.abs(background).max(initial=0) + OUTLIER[0]
+        fastest = _MAX_PARALLAX * np.abs(background).max(initial=0) + _OUTLIER_DISTANCE
         weights *= agreement(moves - background, fastest)
     terms = np.zeros(8)
     # The sky has nothing to follow, and moves with the rest of the scene.
-    if facing is not CEILING and np.count_nonzero(weights > 0.1) >= LEAST_POINTS:
+    if facing is not CEILING and np.count_nonzero(weights > 0.1) >= _MIN_POINTS:
         terms = _fit_terms(points, moves - background, weights, perspective=facing is FLOOR)
     right, down, growth, roll, stretch, shear, yaw, pitch = terms
-    shift, twist = (
-        match.motion.shift + complex(right, down),
-        match.motion.twist + complex(growth, roll),
-    )
+    shift = match.motion.shift + complex(right, down)
+    twist = match.motion.twist + complex(growth, roll)
     return np.array(
         [
             (1 + twist.real, shear - twist.imag, shift.real),
@@ -224,19 +215,21 @@ def _fit_motion(match: Match, mask: np.ndarray, facing: Facing) -> np.ndarray:
 def _fit_terms(
     points: np.ndarray, moves: np.ndarray, weights: np.ndarray, *, perspective: bool
 ) -> np.ndarray:
-    """Fit the eight terms of a small homography to moves, or the four of a similarity. Outliers hardly count."""
+    """Fit the eight terms of a small homography to moves, or the four of a similarity, by reweighted least squares.
+
+    Points and moves are complex numbers x + iy.
+    """
     x, y, one = np.real(points), np.imag(points), np.ones(len(points))
     basis = np.stack([one, 1j * one, points, 1j * points, 1j * y, y, -x * points, -y * points], 1)
     basis[:, 4:] *= perspective
     fitted = median_move(moves, weights)
     terms = np.zeros(8)
     for widening in (4, 2, 1, 1):
-        reach = widening * (
-            OUTLIER[0] + OUTLIER[1] * np.average(np.abs(fitted * one), weights=weights)
-        )
-        counted = weights * agreement(moves - fitted, float(reach))
-        weighted = basis.conj().T * counted / counted.sum()
-        normal = np.real(weighted @ basis) + STIFFNESS * np.diag([0, 0, 1, 1, 1, 1, 1, 1])
+        usual_move = np.average(np.abs(fitted * one), weights=weights)
+        tolerance = widening * (_OUTLIER_DISTANCE + _OUTLIER_SHARE * usual_move)
+        inlier_weights = weights * agreement(moves - fitted, float(tolerance))
+        weighted = basis.conj().T * inlier_weights / inlier_weights.sum()
+        normal = np.real(weighted @ basis) + _STIFFNESS * np.diag([0, 0, 1, 1, 1, 1, 1, 1])
         terms = np.linalg.solve(normal, np.real(weighted @ moves))
         fitted = basis @ terms
     return terms

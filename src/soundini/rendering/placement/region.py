@@ -1,4 +1,7 @@
-"""The mattes that say where a sound acts, what it spares, and what joins it."""
+"""The region of one sound: the masks of where it edits each frame, and the mattes of what the user has kept or added.
+
+A *part* of the scene is a class of the scene parser, such as ``sky``, ``ground`` or ``person``.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -18,21 +21,21 @@ from soundini.scene.objects.followed_cast import FollowedCast
 
 @dataclass(frozen=True, eq=False)
 class Region:
-    """Where a sound acts.
+    """Where a sound edits the frames.
 
     Args:
         masks: feathered, one for each frame, ``float32 [H, W]`` in [0, 1].
-        bounds: what each covers, None where it is empty.
-        frame_size: their height and width.
-        chosen: the parts of the scene that were chosen for the sound, if the user named no region.
+        bounds: the bounding box of each mask, None where it is empty.
+        frame_size: the height and width of the masks.
+        chosen: the parts that soundini chose for the sound, if the user named no region.
         is_object: whether the masks are the matte of one thing.
-        named: the parts of the scene that the masks show, as the user wrote them.
-        kept: the alpha of what stays in front in each frame, if anything does.
-        added: the matte of what was added to the region, if anything was. The masks include it.
-        suited: those of ``chosen`` that each frame has.
-        each_kept: the mattes that ``kept`` unites. These always have all frames of the footage.
-        is_sketch: whether the masks are rough, and only serve to plan. A frame with mattes then gets its own.
-        cast: what stays of the shots that become a world, if the network has followed it. It has all frames too.
+        named: the parts that the masks show, as the user wrote them.
+        kept: the alpha of what stays in front of the edit in each frame, if anything does.
+        added: the matte of what the user added to the region, if anything. The masks include it.
+        suited: for each frame, the chosen parts that suit its shot.
+        each_kept: the separate mattes that ``kept`` unites. They always have all frames of the footage.
+        is_sketch: whether the masks are rough, and only serve to plan. A frame with mattes then gets a precise mask.
+        cast: the tracked subjects of the shots whose background is replaced. It always has all frames too.
     """
 
     masks: Indexed[np.ndarray]
@@ -54,29 +57,25 @@ class Region:
 
     @property
     def spools(self) -> list[MaskSpool]:
+        """The mattes that are kept in temporary files."""
         mattes = self.masks, self.kept, self.added, *(each.alpha for each in self.each_kept)
         return [each for each in mattes if isinstance(each, MaskSpool)]
 
     def select(self, frames: list[int]) -> Region:
-        kept = None if self.kept is None else Picked(self.kept, frames)
-        added = None if self.added is None else Picked(self.added, frames)
-        suited = self.suited and [self.suited[row] for row in frames]
-        bounds = [self.bounds[row] for row in frames]
         return replace(
             self,
             masks=Picked(self.masks, frames),
-            bounds=bounds,
-            kept=kept,
-            added=added,
-            suited=suited,
+            bounds=[self.bounds[row] for row in frames],
+            kept=None if self.kept is None else Picked(self.kept, frames),
+            added=None if self.added is None else Picked(self.added, frames),
+            suited=self.suited and [self.suited[row] for row in frames],
         )
 
     def of_frame(self, row: int, seen: Seen | None = None) -> tuple[np.ndarray, np.ndarray | None]:
-        """Return the mask of a frame, and what is kept."""
+        """Return the mask of a frame, and the alpha of what is kept in it."""
         height, width = self.frame_size
         kept = None if self.kept is None else shrink(self.kept[row], (width, height))
         if self.is_sketch and seen and seen.mattes and self.bounds[row]:
-            own = mask_of_parts(parts_in(self.suited[row]) if self.suited else self.named, seen)
-        else:
-            own = self.masks[row]
-        return own, kept
+            parts = parts_in(self.suited[row]) if self.suited else self.named
+            return mask_of_parts(parts, seen), kept
+        return self.masks[row], kept

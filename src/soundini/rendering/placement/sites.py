@@ -1,4 +1,8 @@
-"""Where something stands in a frame: at the spot of an effect, or in a piece of a region."""
+"""The *sites* at which fires, explosions and bolts stand in a frame, and how they are found in a region of the user.
+
+A drawn effect chooses a *spot*, in heights of the *stage*: the frame without its black bars and its camera roll. A site is
+the same in fractions of the whole frame.
+"""
 
 from dataclasses import dataclass, replace
 
@@ -12,18 +16,15 @@ from soundini.scene.parts import FOREGROUND
 from soundini.scene.picture import Edges
 from soundini.scene.shot import ShotFootage
 
-PIECE_SIDE = 160
-"""Longer side in pixels at which a region is split into pieces."""
-SMALLEST_PIECE, NARROWEST_PART = 0.015, 0.08
-"""Share of a region below which a piece gets no site, and the same for a part of a piece."""
-MOST_SITES = 8
-FILLED = 0.85
-"""Share of its piece's height that a site takes."""
-MOST_HIDDEN = 0.25
-"""Share of the people and animals that something opaque may hide."""
-SMALL_FIGURES = 0.01
-"""Area of them that it may hide in any case, as a fraction of the frame. Distant passers-by are no subject."""
-LEAST_HEADROOM = 0.4
+SMALLEST_PIECE = 0.015  # share of a region below which a connected piece gets no site
+_NARROWEST_PART = 0.08  # the same for a part of a piece
+_WORKING_SIDE = 160  # longer side in pixels at which a region is split into pieces
+_MAX_SITES = 8
+_SITE_HEIGHT = 0.85  # as a share of its piece's height
+_MAX_HIDDEN_SHARE = 0.25  # of the people and animals that something opaque may hide
+_NEGLIGIBLE_AREA = 0.01
+"""Share of the frame of them that it may always hide, such as distant passers-by."""
+_MIN_HEADROOM = 0.4
 
 
 @dataclass(frozen=True)
@@ -31,9 +32,9 @@ class Site:
     """Where something stands in one frame, in fractions of the frame's width and height. It may be outside the frame.
 
     Args:
-        is_foot: whether it rises from that point. Otherwise it lies around it.
         depth: the row from which a figure's feet are in front of it.
-        occluders: the kinds of figure that can stand there.
+        is_foot: whether it rises from (x, y). Otherwise that point is its middle.
+        occluders: the kinds of figure that can stand in front of it.
     """
 
     x: float
@@ -46,7 +47,7 @@ class Site:
 
     @classmethod
     def from_stage(cls, shot: ShotFootage, frame: int, spot: Spot, depth: float) -> Site:
-        """Convert a spot on the stage of a frame, and a row there."""
+        """Convert a spot on the stage of a frame, with its ``depth`` as a row of the stage."""
         x, y = point_in_frame(shot, frame, spot.row, spot.column)
         unit = shot.stage(frame).room * (shot.edges[3] - shot.edges[1])
         width, height = unit * float(spot.width) / shot.frame_aspect, unit * float(spot.height)
@@ -58,7 +59,7 @@ class Site:
         return self.x - self.width / 2, foot - self.height, self.x + self.width / 2, foot
 
     def approach(self, other: Site) -> Site:
-        """Go a step towards where it is seen in the next frame. Its size follows slowly, since mattes waver."""
+        """Return the site a step nearer to where the next frame has it. Its size follows slowly, since mattes waver."""
         shares = {"x": 0.7, "y": 0.7, "depth": 0.7, "width": 0.2, "height": 0.2}
         ours, theirs = vars(self), vars(other)
         return replace(self, **{k: ours[k] + s * (theirs[k] - ours[k]) for k, s in shares.items()})
@@ -66,16 +67,15 @@ class Site:
 
 def point_on_stage(shot: ShotFootage, frame: int, x: float, y: float) -> tuple[float, float]:
     """Return the row and column on the stage of a point in fractions of a frame."""
-    staged = complex(
-        shot.to_stage(frame, np.array(complex((x - 0.5) * shot.frame_aspect, y - 0.5)))
-    )
+    centred = complex((x - 0.5) * shot.frame_aspect, y - 0.5)
+    staged = complex(shot.to_stage(frame, np.array(centred)))
     return staged.imag + 0.5, staged.real + shot.aspect / 2
 
 
 def point_in_frame(shot: ShotFootage, frame: int, row: float, column: float) -> tuple[float, float]:
     """Invert :func:`point_on_stage`."""
-    seen = complex(shot.to_frame(frame, np.array(complex(column - shot.aspect / 2, row - 0.5))))
-    return seen.real / shot.frame_aspect + 0.5, seen.imag + 0.5
+    centred = complex(shot.to_frame(frame, np.array(complex(column - shot.aspect / 2, row - 0.5))))
+    return centred.real / shot.frame_aspect + 0.5, centred.imag + 0.5
 
 
 def find_pieces(mask: np.ndarray, occluders: tuple[str, ...]) -> list[Site]:
@@ -83,37 +83,41 @@ def find_pieces(mask: np.ndarray, occluders: tuple[str, ...]) -> list[Site]:
 
     Two hedges that meet at the top are two parts, so each connected piece is split at the gaps in its lower half.
     """
-    small = fit_within(mask, PIECE_SIDE)
+    small = fit_within(mask, _WORKING_SIDE)
     if not small.any():
         return []
     solid = small > 0.25 * small.max()
     parts = []
     for piece in pieces(solid, SMALLEST_PIECE):
         _, top, _, high = cv2.boundingRect(piece.view(np.uint8))
-        stands = piece[top + high // 2 :].max(0)[None]
-        parts += [piece & columns for columns in pieces(stands, NARROWEST_PART)]
+        lower_columns = piece[top + high // 2 :].max(0)[None]
+        parts += [piece & columns for columns in pieces(lower_columns, _NARROWEST_PART)]
     sites = []
-    for part in sorted(parts, key=np.count_nonzero, reverse=True)[:MOST_SITES]:
+    for part in sorted(parts, key=np.count_nonzero, reverse=True)[:_MAX_SITES]:
         x, y, wide, high = cv2.boundingRect(part.view(np.uint8))
         top, foot = y / small.shape[0], (y + high) / small.shape[0]
         left, right = x / small.shape[1], (x + wide) / small.shape[1]
-        middle, height = (left + right) / 2, FILLED * (foot - top)
+        middle, height = (left + right) / 2, _SITE_HEIGHT * (foot - top)
         sites.append(Site(middle, foot, right - left, height, foot, occluders=occluders))
     return sites
 
 
 def measure_cover(kept: np.ndarray, spot: Spot) -> np.ndarray:
-    """Return how much a matte on the stage would hide of a spot's middle, with that spot at each of its pixels."""
+    """Return, for each pixel, how much of a spot's middle the matte ``kept`` would hide if the spot stood there."""
     high, wide = (max(1, round(0.6 * side * len(kept))) for side in (spot.height, spot.width))
     anchor = wide // 2, high - 1 if spot.is_foot else high // 2
     return cv2.blur(kept, (wide, high), anchor=anchor, borderType=cv2.BORDER_REPLICATE)
 
 
 def measure_headroom(figures: np.ndarray, in_front: np.ndarray, spot: Spot) -> float:
-    """Return the share of a spot's height up to which it hides little of the figures behind it. Mattes are on the stage."""
+    """Return the share of a spot's height up to which it hides little of the figures behind it.
+
+    Args:
+        figures: the alpha of all figures on the stage, and ``in_front`` that of the figures in front of the spot.
+    """
     rows, columns = ((np.arange(n) + 0.5) / len(figures) for n in figures.shape)
     heights = ((spot.row - rows) / max(spot.height, 1e-3))[::-1]
     behind = (figures - in_front)[::-1, abs(columns - spot.column) < spot.width / 2]
     hidden = np.cumsum(behind.sum(1) * (heights > 0))
-    allowed = max(MOST_HIDDEN * figures.sum(), SMALL_FIGURES * figures.size)
-    return max(LEAST_HEADROOM, float(heights[hidden > allowed].min(initial=1)))
+    allowed = max(_MAX_HIDDEN_SHARE * figures.sum(), _NEGLIGIBLE_AREA * figures.size)
+    return max(_MIN_HEADROOM, float(heights[hidden > allowed].min(initial=1)))

@@ -1,4 +1,8 @@
-"""Where the camera stands in a place that replaces the scene: its horizon, and its way over the ground."""
+"""The virtual camera of a *place*, a new background that shows a sound's picture, such as a sea.
+
+The camera follows the filmed one, so that the new ground stays under the subject's feet. Rows and lengths are in frame
+heights. Positions on the ground are in *swatches*, the squares of texture that cover it.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -12,27 +16,21 @@ from soundini.rendering.placement.staging import Part
 from soundini.scene.framing import Framing
 from soundini.scene.shot import ShotFootage
 
-FAR = 0.2
-"""Scale of the ground at the horizon, where that at the frame's bottom is 1."""
-_SWATCH = 0.72
-"""Side of the nearest swatch, in shorter sides of the picture."""
-_TILT = 0.14
-"""How far the horizon follows a camera that tilts, in picture heights."""
-_ABOVE_FEET = {"ground": (0.6, 0.35), "sky": (0.3, 0.22)}
-"""Height of the horizon above the subject's feet in its own heights: usually, and at least if the shot shows one."""
-_HORIZONS = {"ground": (0.27, 0.6), "sky": (0.52, 0.78)}
+_SCALE_AT_HORIZON = 0.2  # of the ground, where that at the frame's bottom is 1
+_SWATCH_SIDE = 0.72  # of the nearest swatch, in shorter sides of the frame
+_MAX_HORIZON_SHIFT = 0.14  # by a camera that tilts
+_HORIZON_ABOVE_FEET = {"ground": (0.6, 0.35), "sky": (0.3, 0.22)}
+"""The usual and the least height of the horizon above the subject's feet, in its heights, by where the picture is."""
+_MIN_HORIZON_ABOVE_FEET = 0.14  # in any single frame, in the same unit
+_HORIZON_RANGES = {"ground": (0.27, 0.6), "sky": (0.52, 0.78)}
 """Limits of the horizon's row. They leave room for the picture, and for what lies beyond it."""
-_LEAST_ABOVE = 0.14
-"""Height of the horizon above the feet in every frame, at least, likewise."""
-_STEADY = 13
-"""Number of frames over which the subject's position is averaged, so that its footsteps do not shake the horizon."""
-_NOBODY = (0.4, 0.85)
-"""The rows of the head and the feet that a shot without a subject is staged for."""
+_SMOOTHING_FRAMES = 13  # so that the subject's footsteps do not shake the horizon
+_DEFAULT_HEAD_AND_FEET = (0.4, 0.85)  # rows for a shot without a subject
 
 
 @dataclass(frozen=True, eq=False)
 class Stance:
-    """The highest row of the subject, the row on which it stands, and its column: ``[T]`` in picture heights."""
+    """Where the subject is in each of ``T`` frames: its highest row, the row on which it stands, and its column."""
 
     tops: np.ndarray
     feet: np.ndarray
@@ -40,16 +38,21 @@ class Stance:
 
     @classmethod
     def of(
-        cls, seen: Sequence[tuple[float, float, float] | None], shot: ShotFootage, framing: Framing
+        cls,
+        measured: Sequence[tuple[float, float, float] | None],
+        shot: ShotFootage,
+        framing: Framing,
     ) -> Self:
-        """Bridge the frames that do not show it. If none does, take the place where figures usually are."""
-        known = {frame: each for frame, each in enumerate(seen) if each}
-        if not known:
+        """Interpolate over the frames that do not show the subject. If none does, take where the shot's figures usually are."""
+        by_frame = {frame: each for frame, each in enumerate(measured) if each}
+        if not by_frame:
             rows = np.flatnonzero(framing.subject.max(1) > 0.5) + 1
-            ends = rows[[0, -1]] / len(framing.subject) if len(rows) else _NOBODY
-            known = {0: (*ends, shot.aspect / 2)}
-        curves = (np.interp(range(len(shot)), [*known], x) for x in np.array([*known.values()]).T)
-        return cls(*map(_steadied, curves))
+            ends = rows[[0, -1]] / len(framing.subject) if len(rows) else _DEFAULT_HEAD_AND_FEET
+            by_frame = {0: (*ends, shot.aspect / 2)}
+        curves = (
+            np.interp(range(len(shot)), [*by_frame], x) for x in np.array([*by_frame.values()]).T
+        )
+        return cls(*map(_smoothed, curves))
 
     @property
     def is_cut(self) -> bool:
@@ -61,28 +64,28 @@ class Stance:
         return float(np.median(self.feet - self.tops))
 
     def horizon(self, part: Part, filmed: float | None) -> float:
-        """Return the usual row of the horizon of a world, given that of the shot if it shows one."""
-        usual, least = _ABOVE_FEET[part]
+        """Return the usual row of the new horizon, given the row of the filmed one if the shot shows any."""
+        usual, least = _HORIZON_ABOVE_FEET[part]
         feet = float(np.median(self.feet))
         row = feet - usual * self.height
         if filmed is not None and part == "ground" and not self.is_cut:
             row = min(filmed, feet - least * self.height)
-        row = min(float(np.clip(row, *_HORIZONS[part])), feet - least * self.height)
+        row = min(float(np.clip(row, *_HORIZON_RANGES[part])), feet - least * self.height)
         return round(max(row, 0.05), 3)
 
 
 @dataclass(frozen=True, eq=False)
 class Vantage:
-    """The camera in each of ``T`` frames of a shot. Lengths are heights of the picture between the bars.
+    """The camera in each of ``T`` frames of a shot.
 
-    A shake or a short pan turns it, and so moves the far land too. A longer one becomes a travelling shot. Either way, the
-    ground below the subject moves as the filmed ground did.
+    A shake or a short pan turns the camera, and so moves the far land too. A longer pan becomes a travelling shot. Either
+    way, the ground below the subject moves as the filmed ground did.
 
     Args:
         slope: by which the scale of the ground grows from the horizon down.
         horizons: the row of the horizon, ``[T]``.
-        turns: how far what is far away has moved to the right, ``[T]``.
-        offsets: the place on the ground of the point below the camera, in swatches, ``[T, 2]``.
+        turns: how far the far land has moved to the right, ``[T]``.
+        offsets: the position on the ground of the point below the camera, in swatches, ``[T, 2]``.
         travels: how far the ground below the subject has moved to the right, ``[T]``.
     """
 
@@ -96,36 +99,36 @@ class Vantage:
     @classmethod
     def of(cls, shot: ShotFootage, horizon: float, stance: Stance, motion: GroundMotion) -> Self:
         right, down = shot.moved.T
-        horizons = horizon + _TILT * np.tanh((down - np.median(down)) / _TILT)
-        lowest = stance.feet - _LEAST_ABOVE * (stance.feet - stance.tops)
+        tilts = np.tanh((down - np.median(down)) / _MAX_HORIZON_SHIFT)
+        horizons = horizon + _MAX_HORIZON_SHIFT * tilts
+        lowest = stance.feet - _MIN_HORIZON_ABOVE_FEET * (stance.feet - stance.tops)
         horizons = np.minimum(horizons, np.maximum(lowest, 0.03)).clip(0.03, 0.95)
         turns = np.array([vanishing_shift(x, shot.aspect) for x in right - np.median(right)])
-        slope = (1 - FAR) / max(1 - horizon, 0.05)
+        slope = (1 - _SCALE_AT_HORIZON) / max(1 - horizon, 0.05)
         offsets, travels = np.zeros((len(shot), 2)), np.zeros(len(shot))
         vantage = cls(shot.aspect, slope, horizons, turns, offsets, travels)
         for frame in range(len(shot) - 1):
             foot = np.array([stance.columns[frame], min(stance.feet[frame], 1)])
             move = motion(frame, foot[1], foot[0])[:2]
-            offsets[frame + 1] = vantage._under(frame, foot) - vantage._under(
-                frame + 1, foot + move
-            )
+            footprint = vantage._on_ground(frame, foot)
+            offsets[frame + 1] = footprint - vantage._on_ground(frame + 1, foot + move)
             travels[frame + 1] = travels[frame] + move[0]
         return vantage
 
     def plane(self, frame: int) -> np.ndarray:
         """Return the homography from (x, y, 1) to swatches of the ground. Its last row gives the scale there."""
-        side = _SWATCH * min(self.aspect, 1)
-        depth = np.array([0, self.slope, FAR - self.slope * self.horizons[frame]])
+        side = _SWATCH_SIDE * min(self.aspect, 1)
+        depth = np.array([0, self.slope, _SCALE_AT_HORIZON - self.slope * self.horizons[frame]])
         across = np.array([1, 0, -self.aspect / 2 - self.turns[frame]]) / side
         along = (depth - (0, 0, 1)) / (self.slope * side)
         return np.array([across, along, depth]) + np.outer([*self.offsets[frame], 0], depth)
 
-    def _under(self, frame: int, point: np.ndarray) -> np.ndarray:
-        *place, depth = self.plane(frame) @ [*point, 1]
-        return np.array(place) / max(depth, FAR / 2)
+    def _on_ground(self, frame: int, point: np.ndarray) -> np.ndarray:
+        *position, depth = self.plane(frame) @ [*point, 1]
+        return np.array(position) / max(depth, _SCALE_AT_HORIZON / 2)
 
 
-def _steadied(curve: np.ndarray) -> np.ndarray:
-    """Average a curve. Its ends stay, or the horizon would lag behind a car that drives off."""
-    longer = np.pad(curve, _STEADY // 2, "reflect", reflect_type="odd")
-    return np.convolve(longer, np.full(_STEADY, 1 / _STEADY), "valid")
+def _smoothed(curve: np.ndarray) -> np.ndarray:
+    """Return the moving average of a curve. Its ends stay, or the horizon would lag behind a car that drives off."""
+    longer = np.pad(curve, _SMOOTHING_FRAMES // 2, "reflect", reflect_type="odd")
+    return np.convolve(longer, np.full(_SMOOTHING_FRAMES, 1 / _SMOOTHING_FRAMES), "valid")

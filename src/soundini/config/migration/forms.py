@@ -1,36 +1,40 @@
-"""Migrate what holds a preset and changes to it: rows of batches, forms, drafts and packs."""
+"""Migrate the records that hold the name of a preset and changes to it, rather than a whole recipe.
+
+These are a *row* of a batch; a *ticket*, the server's record of a job with the *form* that was sent for it; a *draft*, the
+form that the web app keeps while the user edits; and the ``pack.json`` of a pack of models.
+"""
 
 import json
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from typing import Any
 
-from soundini.config.migration.former import AFTER_DRAWING, Raw, is_gone
+from soundini.config.migration.old_values import DRAWING_FINISH_VALUES, Raw, is_gone
 from soundini.config.migration.recipes import (
     EMBEDDED,
     SMALL_PACK,
     Sampler,
-    as_pipeline_read,
-    still_acts,
+    as_pipeline_read_them,
+    still_has_effect,
     without_retired,
 )
 from soundini.config.presets import PIPELINE, parse_assignments
 
-_NOISE = "noise"
+_NOISE_PRESET = "noise"
 """The preset with which the embedded U-Net imitated the drawn effects."""
-_FORMER_STRENGTH = 0.05
-"""Up to this, the key ``strength`` of a row meant the step of guidance. As a noise level, it would edit nothing."""
+_MAX_FORMER_STRENGTH = 0.05
+"""A row's ``strength`` up to this value meant the step size of guidance. As today's noise level, it would edit nothing."""
 
 
 def migrate_row(row: Raw, dropped: list[str]) -> Raw:
-    """Migrate a ``preset``, and ``settings`` that are written as ``name=value``."""
-    if row.get("preset") == _NOISE:
-        dropped.append(f"preset {_NOISE}")
+    """Migrate a row's ``preset``, and its ``settings``, which are lines of ``name=value``."""
+    if row.get("preset") == _NOISE_PRESET:
+        dropped.append(f"preset {_NOISE_PRESET}")
         row = row | {"preset": "fast"}
     if "settings" not in row:
         return row
-    gone = {n: v for n, v in _values_in(row["settings"]).items() if is_gone(n, v)}
-    kept = [line for line in row["settings"] if not _values_in([line]).keys() & gone.keys()]
+    gone = {n: v for n, v in _parse_lines(row["settings"]).items() if is_gone(n, v)}
+    kept = [line for line in row["settings"] if not _parse_lines([line]).keys() & gone.keys()]
     if weak := [line for line in kept if _is_former_strength(line)]:
         dropped.append("strength")
         kept = [line for line in kept if line not in weak]
@@ -38,66 +42,77 @@ def migrate_row(row: Raw, dropped: list[str]) -> Raw:
 
 
 def migrate_ticket(ticket: Raw, dropped: list[str], models: str) -> Raw:
+    """Migrate the form of each sound. An unfinished job of the retired sampler of keyframes goes to the pipeline."""
     form = ticket["form"] | {"preset": ticket["form"].get("preset") or "fast"}
     if ticket.get("format") != 4:
         form = _without_method(form, dropped)
         if form.get("method") == "soundini":
-            dropped += ["method"] * ("effect" in form)  # before that field, it was the default
+            if "effect" in form:  # before forms had that field, this method was their default
+                dropped.append("method")
             form |= {"method": "auto"}
     rows = [form, *form.get("also", ())]
     sampler, asked = _sampler_of(rows, form["preset"], models)
-    form, *also = (_of_form(row, dropped, sampler, asked) for row in rows)
+    form, *also = (_migrate_sound(row, dropped, sampler, asked) for row in rows)
     form |= {"also": also} if also else {}
     if _has_keyframes(rows, form["preset"]) and ticket.get("state") != "done":
         dropped.append("keyframes")
         form |= {"preset": PIPELINE}
-    return ticket | {
-        "form": form,
-        "dropped": [*dict.fromkeys((*ticket.get("dropped", ()), *dropped))],
-    }
+    all_dropped = [*dict.fromkeys((*ticket.get("dropped", ()), *dropped))]
+    return ticket | {"form": form, "dropped": all_dropped}
 
 
 def migrate_draft(draft: Raw, dropped: list[str], models: str) -> Raw:
-    """Migrate its settings like those of a form. It no longer has a choice of ``diffusion``."""
+    """Migrate a draft's settings like those of a form, and remove its field ``diffusion``."""
     fields = draft | {"settings": draft.get("settings", "").splitlines()}
     if draft.get("format") != 4:
         fields = _in_todays_fields(fields, dropped)
     rows = [fields, *fields.get("others", ())]
     is_pipeline = fields.pop("diffusion", "") == PIPELINE and any(x.get("generate") for x in rows)
     preset = PIPELINE if is_pipeline else fields.get("preset", "fast")
-    fields = _of_form(fields, dropped, *_sampler_of(rows, preset, models))
-    dropped += ["keyframes"] * _has_keyframes(rows, preset)
+    fields = _migrate_sound(fields, dropped, *_sampler_of(rows, preset, models))
+    if _has_keyframes(rows, preset):
+        dropped.append("keyframes")
     return fields | {"settings": "\n".join(fields["settings"])}
 
 
 def migrate_pack(pack: Raw, dropped: list[str]) -> Raw:
-    """Migrate its presets, whose values must be mappings, and its defaults for the pipeline."""
+    """Migrate a pack's presets, which must be mappings, and its defaults for the pipeline."""
     if "presets" in pack:
         presets = pack["presets"]
-        dropped += [f"preset {_NOISE}"] * (_NOISE in presets)
-        kept = {n: _of_pack(n, each, dropped) for n, each in presets.items() if n != _NOISE}
+        if _NOISE_PRESET in presets:
+            dropped.append(f"preset {_NOISE_PRESET}")
+        kept = {
+            n: _migrate_pack_preset(n, each, dropped)
+            for n, each in presets.items()
+            if n != _NOISE_PRESET
+        }
         pack = pack | {"presets": kept}
-    if isinstance(own := pack.get("pipeline"), dict) and "second_ear" in own:
+    if isinstance(defaults := pack.get("pipeline"), dict) and "second_ear" in defaults:
         dropped.append("second_ear")
-        pack = pack | {"pipeline": {name: own[name] for name in own if name != "second_ear"}}
+        pack = pack | {
+            "pipeline": {name: defaults[name] for name in defaults if name != "second_ear"}
+        }
     return pack
 
 
-def _of_pack(preset: str, changes: Raw, dropped: list[str]) -> Raw:
-    """Forget how a drawing was finished, and the weights of a retired sampler. A retired setting gives the latter away."""
-    if changes.get("window.fade") in AFTER_DRAWING["window.fade"]:
-        changes = {n: v for n, v in changes.items() if v not in AFTER_DRAWING.get(n, ())}
+def _migrate_pack_preset(preset: str, changes: Raw, dropped: list[str]) -> Raw:
+    """Remove the values with which a drawing was finished, and the loss weights that were meant for a retired sampler.
+
+    A preset was meant for such a sampler if it has a retired setting.
+    """
+    if changes.get("window.fade") in DRAWING_FINISH_VALUES["window.fade"]:
+        changes = {n: v for n, v in changes.items() if v not in DRAWING_FINISH_VALUES.get(n, ())}
     kept = without_retired(changes, dropped)
     if kept == changes or preset not in ("fast", "quality"):
         return kept
-    return _acting(kept, dropped, "retired", {})
+    return _with_effect(kept, dropped, "retired", {})
 
 
 def _sampler_of(rows: Sequence[Raw], preset: str, models: str) -> tuple[Sampler | None, Raw]:
-    """Return what read the settings that the sounds of a form share, or None if the models decide, and its method and text."""
+    """Return which sampler read the settings of a form, or None if the models decide; and the form's method and text."""
     method = rows[0].get("method", "auto")
     if method == "auto":
-        method = _values_in(rows[0].get("settings", ())).get("method", method)
+        method = _parse_lines(rows[0].get("settings", ())).get("method", method)
     asked = {"method": method, "guidance.text": rows[0].get("description") or ""}
     described = [row.get("material") for row in rows if row.get("description") is not None]
     if preset == PIPELINE:
@@ -116,35 +131,35 @@ def _has_keyframes(rows: Sequence[Raw], preset: str) -> bool:
     return preset != PIPELINE and any(row.get("generate") for row in rows)
 
 
-def _of_form(row: Raw, dropped: list[str], sampler: Sampler | None, asked: Raw) -> Raw:
-    """Migrate a sound of a form or a draft. Unlike a row of a batch, it is known to be of an earlier release."""
+def _migrate_sound(row: Raw, dropped: list[str], sampler: Sampler | None, asked: Raw) -> Raw:
+    """Migrate one sound of a form or a draft. Unlike a row of a batch, it is known to be from an earlier release."""
     row = migrate_row(row, dropped)
     if sampler is None or "settings" not in row:
         return row
-    given = _values_in(row["settings"])
-    read = as_pipeline_read(given) if sampler == "pipeline" else given
-    kept = _acting(read, dropped, sampler, asked)
-    dropped += [name for name in kept if kept[name] != given[name]]
-    lines = [x for x in row["settings"] if all(kept.get(n) == given[n] for n in _values_in([x]))]
-    return row | {
-        "settings": [*lines, *_as_lines({n: v for n, v in kept.items() if v != given[n]})]
-    }
+    given = _parse_lines(row["settings"])
+    read = as_pipeline_read_them(given) if sampler == "pipeline" else given
+    kept = _with_effect(read, dropped, sampler, asked)
+    replaced = {name: value for name, value in kept.items() if value != given[name]}
+    dropped += replaced.keys()
+    lines = [x for x in row["settings"] if all(kept.get(n) == given[n] for n in _parse_lines([x]))]
+    return row | {"settings": [*lines, *_as_lines(replaced)]}
 
 
-def _acting(values: Raw, dropped: list[str], sampler: Sampler, asked: Raw) -> Raw:
-    kept = {n: v for n, v in values.items() if still_acts(n, asked | values, sampler)}
+def _with_effect(values: Raw, dropped: list[str], sampler: Sampler, asked: Raw) -> Raw:
+    """Return the settings that still have an effect, and drop the others."""
+    kept = {n: v for n, v in values.items() if still_has_effect(n, asked | values, sampler)}
     dropped += [name for name in values if name not in kept]
     return kept
 
 
 def _is_former_strength(line: str) -> bool:
-    level = _values_in([line]).get("sampling.start")
+    level = _parse_lines([line]).get("sampling.start")
     with suppress(TypeError, ValueError):
-        return float(level) <= _FORMER_STRENGTH  # pyright: ignore[reportArgumentType]
+        return float(level) <= _MAX_FORMER_STRENGTH  # pyright: ignore[reportArgumentType]
     return False
 
 
-def _values_in(lines: Iterable[str]) -> Raw:
+def _parse_lines(lines: Iterable[str]) -> Raw:
     return parse_assignments(line for line in lines if "=" in line)
 
 
@@ -164,14 +179,16 @@ def _in_todays_fields(draft: Raw, dropped: list[str]) -> Raw:
 
 
 def _without_method(form: Raw, dropped: list[str]) -> Raw:
-    """Leave the choice to the server's models. The embedded ones sampled after drawing, and all others sample anyway."""
+    """Remove ``method=soundini``, so that the server's models choose. It meant a diffusion step over a drawn effect."""
     typed = form.get("settings", ())
     lines = [line for line in typed if "".join(line.split()) != "method=soundini"]
-    dropped += ["method"] * (len(lines) < len(typed))
+    if len(lines) < len(typed):
+        dropped.append("method")
     return form | {"settings": lines}
 
 
 def _with_object(row: Raw) -> Raw:
+    """Turn a thing that was clicked with the drawing tools into the field ``object``."""
     items: list[Any] = [item for layer in row.get("layers", ()) for item in layer["items"]]
     clicked = next((item for item in items if item.get("tool") == "thing"), None)
     if clicked is None:

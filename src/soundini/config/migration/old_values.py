@@ -1,17 +1,21 @@
-"""The values that settings had if the user left them alone, and the settings and values that are gone."""
+"""Tables of the values that earlier releases gave to settings, and of the settings that are gone.
+
+A stored recipe lists every setting, whether or not the user changed it. A value that is in these tables came from a preset,
+so the migration replaces it by today's. Any other value is the user's, and is kept or reported as dropped.
+"""
 
 from collections import defaultdict
 from collections.abc import Mapping
 from typing import Any
 
-type Raw = dict[str, Any]
-type Release = tuple[int, ...]
+type Raw = dict[str, Any]  # JSON that has not been validated
+type Release = tuple[int, ...]  # its major and its minor number
 
-FORMAT_3: Release = (0, 35)
-"""The last release that wrote format 3. A record of up to that format that names none is taken for one of it."""
-FORMAT_4: Release = (0, 36)
+LAST_OF_FORMAT_3: Release = (0, 35)
+"""The last release that wrote format 3. An old record that names no release counts as one of this release."""
+LAST_OF_FORMAT_4: Release = (0, 36)
 
-_RETIRED: Raw = {
+_RETIRED_DEFAULTS: Raw = {
     "effect.look": 5,
     "sound.second_ear": "auto",
     "sampling.draft": 0.25,
@@ -60,7 +64,7 @@ _RETIRED_VALUES = {
     "guidance.smooth": range(2, 65),
 }
 
-_FAST: Raw = _RETIRED | {
+_FAST: Raw = _RETIRED_DEFAULTS | {
     "effect.tones": "auto",
     "effect.figures": "parsed",
     "sampling.method": "ddim",
@@ -114,6 +118,7 @@ _FAST: Raw = _RETIRED | {
     "compute.offload": False,
 }
 """The defaults of format 4 for all settings of sampling, and for those others in which presets differ."""
+# The next five tables are changes that several presets shared.
 _DDPM: Raw = _FAST | {
     "sampling.method": "ddpm",
     "sampling.draft": 0,
@@ -121,7 +126,7 @@ _DDPM: Raw = _FAST | {
     "guidance.until": 0,
 }
 _UNSMOOTHED: Raw = {"guidance.gradient": "exact", "guidance.smooth": 0, "guidance.settle": 0}
-_LAPTOP: Raw = {
+_ON_CPU: Raw = {
     "guidance.perceptual": "none",
     "guidance.augment.local": True,
     "sound.envelope_curve": 0.8,
@@ -130,7 +135,7 @@ _LAPTOP: Raw = {
     "window.overlap": 1,
 }
 _CHAINED: Raw = {
-    **_LAPTOP,
+    **_ON_CPU,
     "effect.tones": "own",
     "sampling.noise": "warped",
     "guidance.augment.noise": 0.05,
@@ -161,7 +166,7 @@ _PRESETS: dict[str, Raw] = {
     },
     "paper-cpu": {
         **_DDPM,
-        **_LAPTOP,
+        **_ON_CPU,
         "sampling.steps": 42,
         "sampling.start": 0.6,
         "sampling.draft": 0.6,
@@ -244,7 +249,7 @@ _PRESETS: dict[str, Raw] = {
 }
 """The presets of format 4."""
 
-AFTER_DRAWING: Raw = {
+DRAWING_FINISH_VALUES: Raw = {
     "sampling.steps": (1,),
     "sampling.draft": (0.25, 0.35, 0.45),
     "guidance.augment.views": (1,),
@@ -255,8 +260,8 @@ AFTER_DRAWING: Raw = {
     "window.overlap": (0,),
     "window.fade": (12,),
 }
-"""The values by which ``fast`` and ``quality`` finished a drawing. Training copied them into users' packs."""
-_WITHOUT_SOURCE: Raw = {
+"""The values with which ``fast`` and ``quality`` ran a diffusion step over a drawn effect. Users' packs have copies."""
+_UNCONDITIONAL_PRIOR_VALUES: Raw = {
     "sampling.steps": (10, 20),
     "sampling.start": (0.95,),
     "sampling.repeats": (2,),
@@ -267,21 +272,21 @@ _WITHOUT_SOURCE: Raw = {
     "guidance.settle": (0,),
     "region.size": (96, 128),
 }
-"""Their values for a prior that does not see the source."""
-_FIRST_PIPELINE: Raw = {"guidance.min_change": (0.05,), "effect.figures": ("parsed",)}
-_OF_PIXELS: Raw = {"sampling.steps": (50,), "sampling.start": (1,)}
-_OF_LATENTS: Raw = {"guidance.strength": 0.1, "guidance.until": 0.27, "region.pad": 0.25}
+"""The values of those presets for a prior that was not conditioned on the source."""
+_FIRST_PIPELINE_VALUES: Raw = {"guidance.min_change": (0.05,), "effect.figures": ("parsed",)}
+_PIXEL_PRIOR_VALUES: Raw = {"sampling.steps": (50,), "sampling.start": (1,)}
+_LATENT_PRIOR_CHANGES: Raw = {"guidance.strength": 0.1, "guidance.until": 0.27, "region.pad": 0.25}
 """What a user's prior changed in ``paper-small``, besides the settings that describe it."""
-_EARLIER: dict[tuple[str, Release], Raw] = {
-    ("fast", (0, 1)): _WITHOUT_SOURCE | {"sampling.steps": (3, 6, 10, 20)},
+_EARLIER_VALUES: dict[tuple[str, Release], Raw] = {
+    ("fast", (0, 1)): _UNCONDITIONAL_PRIOR_VALUES | {"sampling.steps": (3, 6, 10, 20)},
     ("fast", (0, 4)): {
         "guidance.augment.views": (3,),
         "window.stride": (3, 4, 8),
         "window.frames": (2, 3, 8),
         "window.overlap": (1,),
     },
-    ("fast", FORMAT_3): AFTER_DRAWING,
-    ("quality", FORMAT_3): {"sampling.steps": (4,)},
+    ("fast", LAST_OF_FORMAT_3): DRAWING_FINISH_VALUES,
+    ("quality", LAST_OF_FORMAT_3): {"sampling.steps": (4,)},
     ("paper-cpu", (0, 6)): {"sampling.draft": (0,)},
     ("paper-small", (0, 10)): {
         "sampling.steps": (33,),
@@ -300,33 +305,37 @@ _EARLIER: dict[tuple[str, Release], Raw] = {
     ("", (0, 15)): {"effect.look": (2, 3, 4)},
     ("", (0, 25)): {"sound.second_ear": (False, True)},
 }
-"""Further values that a preset, or any, had up to a release. Those of ``fast`` count for ``quality`` too."""
+"""Further values that a preset had up to some release. ``""`` is every preset, and ``fast`` includes ``quality``."""
 _FORMER_DEFAULTS: dict[Release, Raw] = {
     (0, 1): {"region.detail": 512, "output.pixel_format": "source"},
     (0, 7): {"output.audio": "guide"},
     (0, 34): {"output.location": True},
 }
-"""What a record says, up to a release, although nobody asked for it. Today's defaults take its place."""
+"""Defaults that records held up to some release, although nobody had asked for them. Today's defaults replace them."""
 
 
 def is_gone(name: str, value: object) -> bool:
     """Return whether a setting, or this value of it, no longer exists."""
-    return name in _RETIRED or value in _RETIRED_VALUES.get(name, ())
+    return name in _RETIRED_DEFAULTS or value in _RETIRED_VALUES.get(name, ())
 
 
 def is_latent(values: Raw) -> bool:
     """Return whether settings that were made for a user's prior are those for Stable Diffusion."""
-    return any(values.get(name) == value for name, value in _OF_LATENTS.items())
+    return any(values.get(name) == value for name, value in _LATENT_PRIOR_CHANGES.items())
 
 
 def usual_values(preset: str, release: Release, adapted: Raw) -> Mapping[str, list[Any]]:
-    """Return the values that a preset gave to each setting. It has none for those in which no two presets differ.
+    """Return all values that a preset may have given to each setting. It has none for a setting that no preset changed.
 
     Args:
         adapted: further values by name, which a pack or a prior put into the preset.
     """
     family = "", preset, "fast" if preset == "quality" else preset
-    rows = [row for (of, last), row in _EARLIER.items() if of in family and release <= last]
+    rows = [
+        row
+        for (name_of_preset, last), row in _EARLIER_VALUES.items()
+        if name_of_preset in family and release <= last
+    ]
     usual = defaultdict(list, {name: [value] for name, value in _PRESETS[preset].items()})
     for row in (*rows, adapted):
         for name, values in row.items():
@@ -335,24 +344,24 @@ def usual_values(preset: str, release: Release, adapted: Raw) -> Mapping[str, li
 
 
 def adapted_values(values: Raw, preset: str, models: str, *, has_prior: bool) -> Raw:
-    """Return the values that some models, a user's prior or an earlier look put into the preset of a recipe."""
+    """Return the values that a pack of models, a user's prior or an early version of the pipeline put into a preset."""
     if has_prior and is_latent(values):
-        gentle = {name: (value,) for name, value in _OF_LATENTS.items()}
+        adapted = {name: (value,) for name, value in _LATENT_PRIOR_CHANGES.items()}
         if values.get("region.fill") is False:  # an inpainting model still gets its surroundings
-            del gentle["region.pad"]
-        return gentle | {"guidance.blend_background": (False,)}
+            del adapted["region.pad"]
+        return adapted | {"guidance.blend_background": (False,)}
     if has_prior:
-        return _OF_PIXELS
+        return _PIXEL_PRIOR_VALUES
     if preset == "pipeline" and values.get("effect.look") == 5:
-        return _FIRST_PIPELINE
+        return _FIRST_PIPELINE_VALUES
     if preset == "paper-small":
         return {"window.stride": (6,)}  # of quality
     if models == "materials":
         return {"window.stride": (4,)}  # up to format 3
     if models == "debug":
         return {"sampling.steps": (4 if preset == "quality" else 1,)}
-    if values.get("sampling.condition") in _WITHOUT_SOURCE["sampling.condition"]:
-        return _WITHOUT_SOURCE | {"sampling.drift.speed": (0,)}
+    if values.get("sampling.condition") in _UNCONDITIONAL_PRIOR_VALUES["sampling.condition"]:
+        return _UNCONDITIONAL_PRIOR_VALUES | {"sampling.drift.speed": (0,)}
     return {}
 
 

@@ -1,4 +1,8 @@
-"""A frame that materials or sampled pictures are composited into."""
+"""A frame together with the placement of its shot: what every function that composites is given, under the name ``at``.
+
+The *scene* of a frame is its image between any black bars, in floats, with its mattes. A *site* is where a fire or a bolt
+stands. The *cue sheet* holds the time, the camera's motion and the onsets of each frame.
+"""
 
 from dataclasses import dataclass, replace
 from functools import cached_property, reduce
@@ -17,8 +21,8 @@ from soundini.scene.stage import Stage
 
 
 @dataclass(frozen=True, eq=False)
-class Backdrop:
-    """A frame with the cue sheet of that frame alone, and the placement of its shot."""
+class PlacedFrame:
+    """A frame, its own row of the cue sheet, and the placement of its shot."""
 
     frame: Frame
     cue: Cues
@@ -26,7 +30,12 @@ class Backdrop:
 
     @property
     def number(self) -> int:
+        """The frame's number in the video."""
         return int(self.cue.frames[0])
+
+    @property
+    def number_in_shot(self) -> int:
+        return self.placement.frames.index(self.number)
 
     @property
     def seed(self) -> int:
@@ -38,22 +47,22 @@ class Backdrop:
 
     @cached_property
     def scene(self) -> Scene:
-        """The picture between the bars, with the mask as its matte."""
+        """The frame between its black bars, with the mask of the region as the matte."""
         frame, inside = self.frame.without_overlay(), self.stage.inside
-        # On a tabletop, "other" are the things, and they stay in front.
+        # On a tabletop, the part "other" stays in front, so what the user added must not count as that part.
         on_table = frame.added is not None and self.placement.framing.kind == "tabletop"
         layers = frame.correct("building" if on_table else "other").layers()
-        picture = layers.picture
+        image = layers.picture
         if frame.source is not frame.seen.picture or self.stage.shown < 1:
-            picture = np.multiply(inside(frame.source), np.float32(1 / 255))
-        right, down = (len(picture) * self.cue.camera[0]).tolist()
+            image = np.multiply(inside(frame.source), np.float32(1 / 255))
+        right, down = (len(image) * self.cue.camera[0]).tolist()
         moment = Moment(float(self.cue.times[0]), strike=self.number, camera=(right, down))
         matte = np.ascontiguousarray(inside(frame.mask))
-        return Scene(picture, layers, matte, 1.0, self.seed, moment)
+        return Scene(image, layers, matte, 1.0, self.seed, moment)
 
     @cached_property
-    def dimmed(self) -> np.ndarray:
-        """The share of each channel's light that earlier passes have left, as a night does."""
+    def remaining_light(self) -> np.ndarray:
+        """The share of each channel's light that earlier passes have left. A night leaves little."""
         source, filmed = (
             np.array(cv2.mean(x[::4, ::4])[:3], np.float32) + 1
             for x in (self.frame.source, self.frame.seen.picture)
@@ -62,7 +71,7 @@ class Backdrop:
 
     @cached_property
     def motion_blur(self) -> np.ndarray | None:
-        """The kernel by which the camera's motion has blurred the scene, or None if that is sharp."""
+        """The kernel by which the camera's motion has blurred the frame, or None if the frame is sharp."""
         seen = self.frame.seen
         return self.placement.find_motion_blur(self.number, self.stage.inside(seen.picture), seen)
 
@@ -71,7 +80,7 @@ class Backdrop:
         return self.placement.find_sites(effect, self.frame.seen, self.number, strike, onset)
 
     def spot_of(self, site: Site) -> Spot:
-        """Return a site in heights of :attr:`scene`."""
+        """Convert a site from fractions of the frame to heights of :attr:`scene`."""
         left, top, _, bottom = self.stage.edges
         height, width = self.frame.mask.shape
         down = 1 / (bottom - top)
@@ -80,15 +89,21 @@ class Backdrop:
             down * (site.y - top), across * (site.x - left), down * site.height, across * site.width
         )
 
-    def hiding(self, site: Site) -> np.ndarray:
-        """Return how much figures hide of what stands at a site, in the pixels of :attr:`scene`."""
+    def occlusion_at(self, site: Site) -> np.ndarray:
+        """Return the alpha of the figures that stand in front of a site, in the pixels of :attr:`scene`."""
         row = self.spot_of(replace(site, y=site.depth)).row
         return self.scene.layers.hiding(row * self.scene.size[0], site.occluders)
 
-    def with_opaque(
+    def with_opaque_edit(
         self, edited: np.ndarray, occluders: tuple[str, ...], hidden: np.ndarray | None
     ) -> Frame:
-        """Return the frame with an edit that covers all of its mask. The compositor puts back what stands in front."""
+        """Return the frame with an edit that covers all of its mask, and with the alpha of what stands in front.
+
+        The compositor later puts those figures back over the edit.
+
+        Args:
+            occluders: the kinds of figure that stay in front.
+        """
         frame = self.frame
         alphas = [] if frame.front is None else [frame.front]
         if occluders:
@@ -100,16 +115,16 @@ class Backdrop:
         return replace(frame, edited=edited, front=front, hidden=hidden)
 
     def with_scene(
-        self, picture: np.ndarray, allowed: np.ndarray | None, alpha: np.ndarray | None = None
+        self, image: np.ndarray, allowed: np.ndarray | None, alpha: np.ndarray | None = None
     ) -> Frame:
-        """Return the frame with an edit of :attr:`scene`, or of its lowest rows.
+        """Return the frame with an edited image of :attr:`scene`, or of the scene's lowest rows.
 
         Args:
-            allowed: above 0 where anything may change; None for everywhere.
-            alpha: of what hides the scene there, and is more than light on it.
+            allowed: above 0 where pixels may change; None for everywhere.
+            alpha: how far the edit covers the footage. Light that only falls on the footage does not count.
         """
         source = self.stage.inside(self.frame.source)
-        edited, levels = source.copy(), cv2.convertScaleAbs(cv2.max(picture, 0), alpha=255)
+        edited, levels = source.copy(), cv2.convertScaleAbs(cv2.max(image, 0), alpha=255)
         mask = None if allowed is None else (allowed > 0).view(np.uint8)
         cv2.copyTo(levels, mask, edited[-len(levels) :])  # pyright: ignore[reportCallIssue, reportArgumentType]
         hidden = None

@@ -78,20 +78,16 @@ def migrate_draft(draft: Raw, dropped: list[str], models: str) -> Raw:
 def migrate_pack(pack: Raw, dropped: list[str]) -> Raw:
     """Migrate a pack's presets, which must be mappings, and its defaults for the pipeline."""
     if "presets" in pack:
-        presets = pack["presets"]
+        presets = dict(pack["presets"])
         if _NOISE_PRESET in presets:
             dropped.append(f"preset {_NOISE_PRESET}")
-        kept = {
-            n: _migrate_pack_preset(n, each, dropped)
-            for n, each in presets.items()
-            if n != _NOISE_PRESET
-        }
-        pack = pack | {"presets": kept}
+            del presets[_NOISE_PRESET]
+        presets = {name: _migrate_pack_preset(name, x, dropped) for name, x in presets.items()}
+        pack = pack | {"presets": presets}
     if isinstance(defaults := pack.get("pipeline"), dict) and "second_ear" in defaults:
         dropped.append("second_ear")
-        pack = pack | {
-            "pipeline": {name: defaults[name] for name in defaults if name != "second_ear"}
-        }
+        kept = {name: value for name, value in defaults.items() if name != "second_ear"}
+        pack = pack | {"pipeline": kept}
     return pack
 
 

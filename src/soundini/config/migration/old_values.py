@@ -331,11 +331,8 @@ def usual_values(preset: str, release: Release, adapted: Raw) -> Mapping[str, li
         adapted: further values by name, which a pack or a prior put into the preset.
     """
     family = "", preset, "fast" if preset == "quality" else preset
-    rows = [
-        row
-        for (name_of_preset, last), row in _EARLIER_VALUES.items()
-        if name_of_preset in family and release <= last
-    ]
+    earlier = _EARLIER_VALUES.items()
+    rows = [row for (owner, last), row in earlier if owner in family and release <= last]
     usual = defaultdict(list, {name: [value] for name, value in _PRESETS[preset].items()})
     for row in (*rows, adapted):
         for name, values in row.items():

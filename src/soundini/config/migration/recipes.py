@@ -188,9 +188,7 @@ class StoredRecipe:
             return plain if is_plain else "paper-cpu", {}
         if self.sampler == "pipeline":
             changes = _FOR_LARGE_PACKS if models in _LARGE_PACKS else {}
-            return PIPELINE, {
-                n: value for n, value in changes.items() if self.values.get(n) == value
-            }
+            return PIPELINE, {n: v for n, v in changes.items() if self.values.get(n) == v}
         if self.has_prior and is_latent(self.values):
             return PIPELINE, _FOR_LATENTS
         if (pack := models or self.recipe.get("preset")) in _LARGE_PACKS:
@@ -214,17 +212,14 @@ class StoredRecipe:
 
 def migrate_recipe(recipe: Raw, dropped: list[str]) -> Raw:
     """Migrate a file that holds only settings. Since format 4, such a file states its preset."""
-    return StoredRecipe(
-        recipe, LAST_OF_FORMAT_4 if "preset" in recipe else LAST_OF_FORMAT_3
-    ).migrated(dropped)
+    release = LAST_OF_FORMAT_4 if "preset" in recipe else LAST_OF_FORMAT_3
+    return StoredRecipe(recipe, release).migrated(dropped)
 
 
 def is_complete_old_recipe(recipe: Raw) -> bool:
     """Return whether a release up to format 4 wrote a recipe, rather than a person or a later release."""
-    return (
-        recipe.keys() >= _ALL_SECTIONS
-        and {"guidance.rule", "window.fade"} <= _flattened(recipe).keys()
-    )
+    retired = {"guidance.rule", "window.fade"}
+    return recipe.keys() >= _ALL_SECTIONS and retired <= _flattened(recipe).keys()
 
 
 def still_has_effect(name: str, values: Raw, sampler: Sampler, *, has_prior: bool = False) -> bool:
@@ -232,9 +227,8 @@ def still_has_effect(name: str, values: Raw, sampler: Sampler, *, has_prior: boo
     if is_gone(name, values[name]) or (sampler == "pipeline" and name in _IGNORED_BY_PIPELINE):
         return False
     drops_text = name == "guidance.lambda_text" and not values[name]
-    means_the_same = drops_text or name.startswith(
-        _SAME_IN_ALL_SAMPLERS + _SAME_WITH_OWN_PRIOR * has_prior
-    )
+    same = _SAME_IN_ALL_SAMPLERS + (_SAME_WITH_OWN_PRIOR if has_prior else ())
+    means_the_same = drops_text or name.startswith(same)
     if sampler == "retired" and is_tuning(name) and not means_the_same:
         return False
     reader = Recipe.model_construct(  # not validated, since the record may be damaged

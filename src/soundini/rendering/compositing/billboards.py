@@ -53,9 +53,8 @@ class Billboards:
         for number, centre, axis, gain in zip(numbers, centres, axes, gains.tolist(), strict=True):
             if warped := _warp_piece(canvas, self._pieces[number], centre.item(), axis.item()):
                 below, piece, _ = warped
-                _blend_in(
-                    below, np.minimum(gain * cv2.cvtColor(piece, cv2.COLOR_RGBA2RGB), 1), piece
-                )
+                colours = np.minimum(gain * cv2.cvtColor(piece, cv2.COLOR_RGBA2RGB), 1)
+                _blend_in(below, colours, piece)
         return canvas
 
     def bend(
@@ -87,10 +86,8 @@ class Billboards:
             For each: its position on the plane, the index of its piece, its centre in pixels, the vector from its left edge
                 to its right, and its brightness. Centres and vectors are complex numbers x + iy.
         """
-        samples = (
-            np.array([*product(np.linspace(0, size[1], 9), np.linspace(0, size[0], 33), [1])])
-            @ plane.T
-        )
+        probes = product(np.linspace(0, size[1], 9), np.linspace(0, size[0], 33), [1])
+        samples = np.array([*probes]) @ plane.T
         nearest, steps = max(samples[:, 2].max(), 1e-6), np.array(_SPACING)
         cells = samples[:, :2] / np.maximum(samples[:, 2:], _MIN_SCALE * nearest) / steps
         middle = np.median(cells, 0)
@@ -102,9 +99,8 @@ class Billboards:
         # Even rows come first, and only fill gaps. In one order, the rows would cut each other to slivers.
         rows = sorted(range(first[1], last[1]), key=lambda row: row % 2)
         cells = np.array([*product(rows, range(first[0], last[0]))]).reshape(-1, 2)
-        randoms = np.array([_random_integers(*cell) for cell in cells.tolist()]).reshape(
-            -1, len(_RANDOM_RANGES)
-        )
+        randoms = np.array([_random_integers(*cell) for cell in cells.tolist()])
+        randoms = randoms.reshape(-1, len(_RANDOM_RANGES))
         row, column = cells.T
         places = np.array([column + randoms[:, 0] / 300 + row % 4 / 4, row + randoms[:, 1] / 400])
         *pixels, depth = to_pixels @ np.vstack([steps[:, None] * places, np.ones(len(cells))])
@@ -151,9 +147,8 @@ def _warp_piece(
     step = axis / len(piece)
     corner = centre - step * (1 + 1j) * (len(piece) - 1) / 2
     affine = (step.real, -step.imag, corner.real), (step.imag, step.real, corner.imag), (0, 0, 1)
-    shear = np.array(
-        [(1, -lean, lean * (centre.imag + _PIVOT_BELOW_MIDDLE * abs(axis)) - left), (0, 1, -top)]
-    )
+    pivot = centre.imag + _PIVOT_BELOW_MIDDLE * abs(axis)
+    shear = np.array([(1, -lean, lean * pivot - left), (0, 1, -top)])
     return below, cv2.warpAffine(piece, shear @ affine, below.shape[1::-1]), shear
 
 

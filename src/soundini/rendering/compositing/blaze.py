@@ -97,10 +97,9 @@ def _lay_row(
             distance = abs(column - place.stance.columns[place.at.number_in_shot])
             height *= 0.3 + 0.7 * float(smoothstep(distance, _CLEARING, 2.5 * _CLEARING))
         foot = row + height * rng.uniform(0.02, 0.06)
-        spot = Spot(
-            foot, column, height, (-1) ** number * _FLAME_ASPECT * size * rng.uniform(1, 1.3)
-        )
-        lay_over(layer, flames, spot, reshaping(at, 1 + int(rng.integers(50))))
+        width = (-1) ** number * _FLAME_ASPECT * size * rng.uniform(1, 1.3)
+        bend = reshaping(at, 1 + int(rng.integers(50)))
+        lay_over(layer, flames, Spot(foot, column, height, width), bend)
 
 
 def _billowing_smoke(place: Place) -> np.ndarray:
@@ -113,8 +112,6 @@ def _billowing_smoke(place: Place) -> np.ndarray:
     amplitude *= 2 * _SMOKE_DISPLACEMENT * height
     noises = (at.scene.noise(name, 0.3, rising, octaves=2) - 0.5 for name in "yx")
     down, right = (amplitude * place.to_plate_size(noise) for noise in noises)
-    smoke = place.far.picture
-    smoke = cv2.remap(
-        smoke, columns + right, rows + down, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT
-    )
+    x, y = columns + right, rows + down
+    smoke = cv2.remap(place.far.picture, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT)
     return scale(smoke, np.full(place.size, 0.7 + 0.4 * at.level, np.float32))

@@ -38,7 +38,7 @@ _MAX_ABOVE_FRAME = 0.55
 """Of an explosion's crop, in frame heights; the fireball fills its lower part."""
 _PAN_LOOKAHEAD_SECONDS = 1.5
 _CLOUD_X_RANGE = (0.2, 0.8)  # shares of the frame's width between which a cloud stays
-_HEIGHT_EXPONENT = 0.6  # of the amount in a sprite's height; the rest of the amount narrows it
+_HEIGHT_EXPONENT = 0.6  # the height follows the amount to this power, and the width does the rest
 _CLOUD_WARP = 0.05  # how far noise warps the rim of a cloud, as a share of its height
 _FLAME_WARP = 0.35  # the same for the tips of each further fire
 _FLASH_SECONDS = 0.09  # in which the flash of an explosion falls to a third
@@ -64,19 +64,13 @@ class Flames:
             sprites.active.sort(key=lambda each: -each.site.y)
 
     def extent(self, at: CuedFrame, sprite: Sprite) -> Spot:
-        flames, share = self._flame_extent(at, sprite), self._explosion_share(at)
+        """Return the extent of the flames, grown as far as they are an explosion."""
+        base, share = self._flame_extent(at, sprite), self._explosion_share(at)
         if not (share and at.placement.spills):
-            return flames
-        height = max(
-            flames.height, min(_BLAST_GROWTH * flames.height, flames.row + _MAX_ABOVE_FRAME)
-        )
-        higher, wider = (
-            share * (height - flames.height),
-            share * max(0, 1.1 * height - flames.width),
-        )
-        return Spot(
-            flames.row + 0.1 * higher, flames.column, flames.height + higher, flames.width + wider
-        )
+            return base
+        blast = max(base.height, min(_BLAST_GROWTH * base.height, base.row + _MAX_ABOVE_FRAME))
+        higher, wider = share * (blast - base.height), share * max(0, 1.1 * blast - base.width)
+        return Spot(base.row + 0.1 * higher, base.column, base.height + higher, base.width + wider)
 
     def _explosion_share(self, at: CuedFrame) -> float:
         """Return how far the fire is an explosion. The last value holds while the next sound fades in."""
@@ -152,12 +146,10 @@ def _shrunk_to_amount(
     extent: Spot, sprite: Sprite, at: CuedFrame, *, is_wall: bool = False
 ) -> Spot:
     """Shrink the area of a sprite's extent by ``effect.amount``. Its foot stays in place."""
-    height_factor = at.amount ** (1 if is_wall else _HEIGHT_EXPONENT)
+    factor = at.amount ** (1 if is_wall else _HEIGHT_EXPONENT)
     foot = 1 if is_wall else min(extent.row, sprite.spot_at(at).row)
-    row = extent.row - (1 - height_factor) * (extent.row - foot)
-    return Spot(
-        row, extent.column, height_factor * extent.height, at.amount / height_factor * extent.width
-    )
+    row = extent.row - (1 - factor) * (extent.row - foot)
+    return Spot(row, extent.column, factor * extent.height, at.amount / factor * extent.width)
 
 
 def _burst_in_all_pieces(at: CuedFrame, sprites: Sprites, *, is_new: bool) -> None:
@@ -182,9 +174,8 @@ def _cloud_warp(at: CuedFrame, age: float, amount: float = 1.0) -> Bend:
     """Return a warp that frays the outline of a cloud with rising eddies. It is sampled from round billows."""
 
     def bend(rows: np.ndarray, columns: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-        amplitude = (
-            amount * _CLOUD_WARP * smoothstep(np.hypot(rows - 0.65, columns - 0.5), 0.05, 0.3)
-        )
+        from_middle = np.hypot(rows - 0.65, columns - 0.5)
+        amplitude = amount * _CLOUD_WARP * smoothstep(from_middle, 0.05, 0.3)
         down, across = _noise_pair(at, rows + 0.15 * age, columns, 0.06, octaves=3)
         return rows + amplitude * down, columns + amplitude * across
 

@@ -58,18 +58,16 @@ class Feet:
         solid = cv2.dilate(solid.view(np.uint8), np.ones((3, lowest.size // 40 | 1), np.uint8)) > 0
         sinking = cv2.dilate((is_low & solid).astype(np.float32), np.ones((3, 5), np.uint8))
         sinking = cv2.resize(sinking, scene.size[::-1])
-        wall_depth = (
-            _WALL_DEPTH_ON_TABLE if at.placement.framing.kind == "tabletop" else _WALL_DEPTH
-        )
+        on_table = at.placement.framing.kind == "tabletop"
+        wall_depth = _WALL_DEPTH_ON_TABLE if on_table else _WALL_DEPTH
         return cls(scene, contact, np.maximum(matte, sinking), wall_depth)
 
     def covered(self, depth: np.ndarray, front: np.ndarray) -> np.ndarray:
         """Return the surface's alpha in the lowest rows, given its depth there and the alpha of the figures in front."""
         rows = np.s_[-len(depth) :]
         free = cv2.min(self.scene.matte[rows], 1 - front)
-        sunk = submerged(
-            self.scene, self.contact, _ground_rows(self.scene, depth), lapping=self.wall_depth
-        )
+        ground_rows = _ground_rows(self.scene, depth)
+        sunk = submerged(self.scene, self.contact, ground_rows, lapping=self.wall_depth)
         return cv2.max(free, self.reach[rows] * sunk)
 
 

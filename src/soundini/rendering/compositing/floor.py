@@ -37,19 +37,14 @@ class Floor:
             Its brightness around 1, and its height around 0. Pools and embers lie where the height is low.
         """
         points = np.dstack([*np.indices(size, np.float32)[::-1]])
-        across, along = cv2.split(
-            cv2.perspectiveTransform(points, np.diag([*_COPIES_PER_SWATCH, 1]) @ plane)
-        )
+        to_copies = np.diag([*_COPIES_PER_SWATCH, 1]) @ plane
+        across, along = cv2.split(cv2.perspectiveTransform(points, to_copies))
         side = len(self.texture)
         light = read_lattice(self._light, along * side, across * side)
-        hills = sum(
-            weight * read_lattice(self._hills, along * cells, across * cells)
-            for cells, weight in (
-                (1 / _HOLLOW_SPACING, 0.8),
-                (2.7 / _HOLLOW_SPACING, 0.35),
-                (7.1 / _HOLLOW_SPACING, 0.15),
-            )
-        )
+        hills = 0
+        for frequency, weight in ((1, 0.8), (2.7, 0.35), (7.1, 0.15)):
+            cells = frequency / _HOLLOW_SPACING
+            hills += weight * read_lattice(self._hills, along * cells, across * cells)
         return light, hills + 0.7 * (light - 1)
 
     @cached_property

@@ -28,18 +28,15 @@ def add_foam(
     waterline = _blur_widely(sunk * below_dry, across, down)
     amount = np.tanh(5 * np.sqrt(waterline.clip(0)))
     bank = _blur_widely(alpha * _shifted_down((1 - alpha) * (1 - front), down), down)
-    amount = np.maximum(
-        amount,
-        _FOAM_AT_BANKS * np.tanh(4 * bank) * alpha * (1 - np.tanh(6 * _blur_widely(front, down))),
-    )
+    far_from_figures = 1 - np.tanh(6 * _blur_widely(front, down))
+    amount = np.maximum(amount, _FOAM_AT_BANKS * np.tanh(4 * bank) * alpha * far_from_figures)
     light = grey(water)
     ripples = blur(light, 0.1 * down) - blur(light, 0.6 * down)
     ripples /= np.sqrt(_blur_widely(ripples**2, 2 * down) + 1e-6)
     foam = smoothstep(amount * (0.7 + 0.3 * roughness + 0.33 * ripples), 0.1, 1.45)
     white = min(0.95, 2.2 * float(np.average(light, weights=alpha + 1e-6)))
-    water = scale(
-        water, 1 - _SHADOW_STRENGTH * _blur_widely(_shifted_down(front, 2 * down), 2 * down)
-    )
+    shadow = _blur_widely(_shifted_down(front, 2 * down), 2 * down)
+    water = scale(water, 1 - _SHADOW_STRENGTH * shadow)
     alpha = alpha - _LEG_VISIBILITY * sunk * _blur_widely(below_dry, down)
     return blend(water, white * _FOAM_COLOUR, 0.9 * foam), alpha + (1 - alpha) * 0.8 * foam * front
 

@@ -50,14 +50,14 @@ def behind_front(
         covered *= 1 - blur(fit_within(land, _WORKING_SIDE), 4).clip(0, 1)
     if frame.hidden is not None:  # foam on a white floor changes little
         covered = np.maximum(covered, fit_within(frame.hidden, _WORKING_SIDE))
+    # A front stands where it has passed its share of the edit's total change.
     ranks = order.argsort(None, "stable")
     cumulative_change = np.cumsum((covered * change).flat[ranks] + 1e-6, dtype=float)
     half_width = _HALF_WIDTH_IN_SKY if descends else _HALF_WIDTH / (1 + 2 * foams)
 
     def wipe(share: float) -> np.ndarray | float:
-        front = np.interp(
-            share * cumulative_change[-1], cumulative_change, order.flat[ranks]
-        ) + half_width * (2 * share - 1)
+        front = np.interp(share * cumulative_change[-1], cumulative_change, order.flat[ranks])
+        front += half_width * (2 * share - 1)
         return smoothstep(order, front + half_width, front - half_width) if 0 < share < 1 else share
 
     alpha = wipe(spread) - wipe(max(0, displaced - _OVERLAP * min(1, 2 - 2 * displaced)))

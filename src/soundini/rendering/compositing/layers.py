@@ -73,7 +73,7 @@ def lay_over(layer: np.ndarray, image: np.ndarray, spot: Spot, bend: Bend | None
     image = blur(image, 0.4 * (len(image) / height - 1))
     warped = cv2.remap(image, image.shape[1] * columns, len(image) * rows, cv2.INTER_CUBIC).clip(0)
     below = layer[top:bottom, left:right]
-    below *= 1 - np.minimum(warped[..., 3:], 1)
+    below *= cv2.merge([1 - np.minimum(warped[..., 3], 1)] * 4)  # broadcasting is slower
     below += warped
 
 

@@ -37,11 +37,11 @@ _BOKEH_GAIN = 5.0  # restores the light that a camera has cut off from highlight
 _FACE_LIMITS = (0.78, 1.12, 0.045)
 """Least and largest gain on a close-up's brightness, and its largest colour cast. Beyond these, a face turns grey."""
 _BODY_LIMITS = (0.55, 1.15, 0.22)  # the same for the subject of a world
-_RELIGHT_EXPONENT = 0.3  # of the background's change of light in that of the subject
+_RELIGHT_EXPONENT = 0.3  # the subject's gain is the background's change of light to this power
+_HIGHLIGHT_EXPONENT = 1.5  # its highlights take that gain once more, to this power
+_SATURATION_EXPONENT = 1.2  # its saturation takes that gain to this power
+_TABLE_EXPONENT = 2.5  # so does its table, which may get darker than a face
 _DAYLIGHT = 0.45  # mean brightness of a world by day
-_HIGHLIGHT_EXPONENT = 1.5  # of the subject's gain in the further loss of its highlights
-_SATURATION_EXPONENT = 1.2  # of that gain in the loss of its colour
-_TABLE_EXPONENT = 2.5  # of that gain in the gain of its table, which has no face to keep
 _LEDGE_REACH = 0.18
 """Frame heights above a ledge from which the end of a body counts as hidden. Higher up, it is a chin or a hand."""
 _WAVE_SHIFT = 0.12  # share of its distance from the waterline by which a wave moves a reflection
@@ -68,9 +68,8 @@ class Place:
     @cached_property
     def size(self) -> tuple[int, int]:
         """Height and width of the plate."""
-        return size_within(
-            self.at.scene.size, _WORLD_SIDE if self.staging.is_world else _DEFOCUSED_SIDE
-        )
+        side = _WORLD_SIDE if self.staging.is_world else _DEFOCUSED_SIDE
+        return size_within(self.at.scene.size, side)
 
     @property
     def stance(self) -> Stance:
@@ -111,10 +110,8 @@ class Place:
         """Return the reflection of an image in a level ground that begins at ``row``. ``waves`` are from -1 to 1."""
         rows, columns = np.indices(self.size, np.float32)
         below = np.abs(rows - np.float32(row * len(rows)))
-        source_rows = np.float32(row * len(rows)) - below * (1 + _WAVE_SHIFT * waves)
-        return cv2.remap(
-            image, columns, source_rows, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT
-        )
+        above = np.float32(row * len(rows)) - below * (1 + _WAVE_SHIFT * waves)
+        return cv2.remap(image, columns, above, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT)
 
     def with_shadows(self, plate: np.ndarray, depth: float, amount: float = 1) -> np.ndarray:
         """Darken a plate by the shadows of the figures, which have sunk by ``depth`` of their heights."""
@@ -247,9 +244,8 @@ def _defocused(plate: np.ndarray) -> np.ndarray:
     steps = np.arange(-int(radius) - 1, int(radius) + 2, dtype=np.float32)
     disc = (radius + 0.5 - np.hypot(steps, steps[:, None])).clip(0, 1)
     peaks = (cv2.morphologyEx(grey(light), cv2.MORPH_TOPHAT, np.ones_like(disc)) - 0.15).clip(0)
-    return np.sqrt(
-        cv2.filter2D(scale(light, 1 + _BOKEH_GAIN * peaks), -1, disc / disc.sum()).clip(0, 1)
-    )
+    light = scale(light, 1 + _BOKEH_GAIN * peaks)
+    return np.sqrt(cv2.filter2D(light, -1, disc / disc.sum()).clip(0, 1))
 
 
 def _subject_gain(

@@ -24,7 +24,7 @@ from soundini.sound.hearing.table import Look
 
 _SEAM_WIDTH = 0.14
 """Share of an image's width over which its ends are joined, so a pan finds no edge."""
-_CAST_EXPONENT = 0.2  # of the footage's colour cast in that of a place
+_CAST_EXPONENT = 0.2  # a place takes the footage's colour cast to this power
 _REPLACED_CHANGE = (6, 18)  # grey levels between which another sound's sky counts as present
 _DEPTH_IN_WATER = (0.09, 0.15)  # to which figures sink in calm and in rough water, in their heights
 _DEPTH_IN_PLANTS = 0.07
@@ -46,9 +46,8 @@ def show_surface(place: Place, tiling: Tiling) -> Frame:
     else:
         plate = _distant_plate(place, picture)
     if place.staging.part == "sky":
-        plate = darken_storm(
-            plate * np.float32(lerp(*SKY_BRIGHTNESS, tiling.level)), place.at, tiling
-        )
+        brightness = np.float32(lerp(*SKY_BRIGHTNESS, tiling.level))
+        plate = darken_storm(plate * brightness, place.at, tiling)
         if place.staging.horizon < 1:
             plate, sunk = _with_land_below(place, plate, tiling.look)
     return place.show(plate * _footage_gain(place.small), tiling.cover, sunk)
@@ -77,9 +76,7 @@ def _ground_plate(
     sky = (far.banks - far.land).clip(0) * (place.rows < place.horizon)
     low_sky = sky * np.exp(-np.abs(place.rows - place.horizon) / 0.2) + 1e-9
     air = np.average(far.picture, (0, 1), low_sky).astype(np.float32)
-    haze = (
-        _HAZE_OPACITY * np.exp(-(place.rows - place.horizon).clip(0) / _HAZE_FALLOFF) + 0 * far.land
-    )
+    haze = _HAZE_OPACITY * np.exp(-(place.rows - place.horizon).clip(0) / _HAZE_FALLOFF)
     ground = blend(blend(ground, ground * _BANK_TINT, far.mirrored), air, haze * (1 - far.land))
     plate = _with_earlier_sky(place, blend(ground, far.picture, far.banks), sky)
     if is_water(look):
@@ -100,9 +97,8 @@ def _with_land_below(place: Place, sky: np.ndarray, look: Look) -> tuple[np.ndar
     def with_land(ground: np.ndarray) -> np.ndarray:
         land = blend(ground, far.picture, far.banks)
         land = lerp(grey(land)[..., None], land, 0.55) * (1.4 * light + 0.14)
-        return blend(
-            sky, blend(land, 0.6 * glow, 0.3 * np.exp(-np.abs(below) / _HAZE_FALLOFF)), cover
-        )
+        haze = 0.3 * np.exp(-np.abs(below) / _HAZE_FALLOFF)
+        return blend(sky, blend(land, 0.6 * glow, haze), cover)
 
     if not is_flooded(look, place.staging):
         return _on_land(place, with_land(place.plants()), _DEPTH_IN_PLANTS)
@@ -147,9 +143,8 @@ def _in_water(place: Place, plate: np.ndarray, tiling: Tiling) -> tuple[np.ndarr
         return plate, sunk
     reflection, alpha = reflections_of(place.standing, place.small, depth, cv2.blur(waves, (15, 1)))
     alpha = alpha * (1 - place.far.banks) * smoothstep(waves, 1.1, 0.2)
-    plate = blend(
-        plate, 0.6 * reflection + 0.2 * plate, float(lerp(*_WATER_GLOSS, roughness)) * alpha
-    )
+    gloss = float(lerp(*_WATER_GLOSS, roughness))
+    plate = blend(plate, 0.6 * reflection + 0.2 * plate, gloss * alpha)
     plate = place.with_shadows(plate, depth, 0.35)
     if not floods(tiling.look):
         return plate, sunk

@@ -71,9 +71,8 @@ class Scenery:
         sample = cv2.resize(sample, self.land.shape[::-1], interpolation=cv2.INTER_AREA)
         sample = lerp(self.picture, sample, _SAMPLE_WEIGHT)
         smooth = cv2.bilateralFilter(sample, 7, 0.12, 2)
-        return replace(
-            self, picture=blend(sample, smooth, _SKY_SMOOTHING * (1 - blur(self.land, 2)))
-        )
+        sky = 1 - blur(self.land, 2)
+        return replace(self, picture=blend(sample, smooth, _SKY_SMOOTHING * sky))
 
     def in_view(self, vantage: Vantage, frame: int, size: tuple[int, int]) -> Self:
         """Return the scenery as one frame of the shot sees it, at some height and width. Below it is open ground."""

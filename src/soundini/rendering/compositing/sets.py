@@ -148,9 +148,8 @@ class Landscape:
     def _leaves(self, fineness: int) -> np.ndarray:
         """Return sunlit and shaded foliage, with glints."""
         lit = self._fractal(fineness, fineness * self.aside, 1.2 * fineness * self.below, 0.85)
-        leaves = _SHADED_LEAVES + tint(
-            smoothstep(0.55 * lit, -1.3, 1.6), _SUNLIT_LEAVES - _SHADED_LEAVES
-        )
+        sunlight = smoothstep(0.55 * lit, -1.3, 1.6)
+        leaves = _SHADED_LEAVES + tint(sunlight, _SUNLIT_LEAVES - _SHADED_LEAVES)
         return leaves + 0.3 * smoothstep(self._noise(13, 90, 90) + 0.3 * lit, 2.2, 2.8)[..., None]
 
     def _fractal(self, number: int, x: np.ndarray, y: np.ndarray, gain: float = 0.58) -> np.ndarray:

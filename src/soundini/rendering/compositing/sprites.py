@@ -85,10 +85,9 @@ class Sprites:
         self.count += 1
 
     def grow(self, at: CuedFrame, size: float) -> None:
+        step = -math.expm1(-float(at.cue.durations[0]) / _GROWTH_SECONDS)
         for each in self.active:
-            each.size += (size - each.size) * -math.expm1(
-                -float(at.cue.durations[0]) / _GROWTH_SECONDS
-            )
+            each.size += (size - each.size) * step
 
 
 class Element(Protocol):

@@ -57,7 +57,7 @@ CALM = (0.33, 0.88)  # levels of the sound between which calm water turns rough
 _WATER_DEPTH = (0.055, 0.075)  # calm and rough, at the lowest row, in frame heights
 _WATER_GLOSS = (0.42, 0.2)  # strength of the reflections, calm and rough
 _WET_WALL_DARKENING = 0.2  # just above water that rises through a room
-_NIGHT_EXPONENT = 0.4  # of a night's light in that of water, which would otherwise stay turquoise
+_NIGHT_EXPONENT = 0.4  # water dims by a night's light to this power, or it would stay turquoise
 _WET_GROUND_BRIGHTNESS = 0.62
 _RIPPLE_CONTRAST = (0.3, 0.6)  # of puddles, in soft and in loud rain
 _RIPPLE_SIZE = 25  # in pixels of a frame that is 540 high
@@ -66,7 +66,7 @@ _RIPPLE_SIZE = 25  # in pixels of a frame that is 540 high
 SKY_BRIGHTNESS = (1.6, 0.85)  # for a quiet and for a loud sound
 _LAND_DARKENING = 0.7  # share of a sky's darkening that the land takes
 _CLOUD_DESATURATION = 0.6  # of low clouds, whose colour would stain a room
-_SKY_HUE_EXPONENT = 0.15  # of a soft sky's hue in the light on the land
+_SKY_HUE_EXPONENT = 0.15  # the land takes a soft sky's hue to this power
 _KEY_LIGHT = np.array([1.02, 1.03, 1.06], np.float32)
 _FLASH_LIGHT = np.array([1.08, 1.12, 1.22], np.float32)
 _BOLT_BRIGHTNESS = (0.5, 0.8)  # between which a pixel of a storm comes to count as lightning
@@ -76,8 +76,7 @@ _OLD_SKY_DISTANCE = 0.03  # how far from its matte the old sky is sought, in lon
 # Meadows, leaves and other small things
 _FOOT_DEPTH = (0.008, 0.07)  # of the nearest feet among flat things and plants, in frame heights
 _CONTACT_SHADOW_OPACITY = 0.45
-_THINNING_EXPONENT = 0.65
-"""Of the share that shows; most things rank near the middle, so half shows few."""
+_THINNING_EXPONENT = 0.65  # on the share of things shown; without it, a half would show few
 _CLOSED_COVER = 0.8
 """From which a meadow has no bare patch; a single one looks like a hole in the matte."""
 _BLADE_LENGTH = 0.06  # of the grass that hides a foot, in frame heights
@@ -85,8 +84,8 @@ _SATURATION = (0.7, 1.0)  # that sampled things keep in a grey scene, and in a c
 
 # The scene's light on a surface
 _HAZE_OPACITY = 0.3  # at the far edge of the ground
-_SHADING_EXPONENT = 0.5  # of the old ground's brightness in that of water
-_CAST_SHADOW_BOOST = 0.8  # share by which such an exponent is larger in a deep shadow
+_SHADING_EXPONENT = 0.5  # water takes the old ground's brightness to this power
+_CAST_SHADOW_BOOST = 0.8  # share by which a deep shadow shows more strongly than a stain
 _BRIGHTNESS_FLOOR = 0.25  # added to the scene's brightness, so that a surface can be seen at night
 
 
@@ -174,10 +173,8 @@ def _render_solid(
     if placement.spills:
         light = (exposure * tiling.tile.light / brightness).clip(*_SPILL_GAIN_RANGE) - 1
         spill = lerp(_spill(shrink(mask, (grid[1], grid[0]))), 1, facing.ambient)
-        gain = cv2.resize(
-            1 + tiling.cover * _SPILL_STRENGTH * light * spill[..., None], mask.shape[::-1]
-        )
-        painted = cv2.multiply(source, gain, dtype=cv2.CV_8U)
+        gain = 1 + tiling.cover * _SPILL_STRENGTH * light * spill[..., None]
+        painted = cv2.multiply(source, cv2.resize(gain, mask.shape[::-1]), dtype=cv2.CV_8U)
     else:
         painted = source.copy()
     hidden = np.zeros_like(mask)
@@ -296,9 +293,8 @@ def _render_puddles(
     ripples = grey(_texels_in_scene(at, tiling, plane, scene.matte)[0])
     ripples -= cv2.blur(ripples, (round(_RIPPLE_SIZE * scene.unit) | 1,) * 2)
     sky, basin = daylight(scene), Basin(0, _nearness(plane, at)[:, 0])
-    wet = _WET_GROUND_BRIGHTNESS * scene.picture + tint(
-        ripples * np.float32(lerp(*_RIPPLE_CONTRAST, tiling.level)), sky
-    )
+    glints = tint(ripples * np.float32(lerp(*_RIPPLE_CONTRAST, tiling.level)), sky)
+    wet = _WET_GROUND_BRIGHTNESS * scene.picture + glints
     alpha = tiling.cover * scene.matte * (1 - scene.layers.hiding(0, occluders))
     wet = _add_reflection(scene, basin, wet.clip(0, 1), alpha, sky, 0.6)
     return at.with_scene(blend(scene.picture, wet, alpha), scene.matte)
@@ -310,9 +306,8 @@ def _render_water(
     """Composite deep water, in which figures wade. All fields here begin at the first row that the water reaches."""
     scene = at.scene
     near, roughness = _nearness(plane, at), float(smoothstep(tiling.level, *CALM))
-    mean_depth = (
-        (near**0.6 if tiling.foams else near) * lerp(*_WATER_DEPTH, roughness) * (1 + 0.6 * rises)
-    )
+    perspective = near**0.6 if tiling.foams else near
+    mean_depth = perspective * lerp(*_WATER_DEPTH, roughness) * (1 + 0.6 * rises)
     feet = Waders(scene) if rises else Feet.of(at, 1.25 * mean_depth)
     first = min(int((feet.reach.max(1) > 0).argmax()), max(0, len(near) - 2))
     reach = feet.reach[first:]
@@ -325,7 +320,7 @@ def _render_water(
     else:
         alpha = reveal(order, tiling.cover * feet.covered(depth, front))
     sky = daylight(scene)
-    water = water * at.remaining_light**_NIGHT_EXPONENT
+    water = cv2.transform(water, np.diag(at.remaining_light**_NIGHT_EXPONENT))
     water = _relight(scene, water, near, sky, _SHADING_EXPONENT * (not rises))
     water = _add_reflection(scene, basin, water, alpha, sky, roughness)
     if tiling.foams:
@@ -423,9 +418,8 @@ def _add_reflection(
     # Rounding takes black below 0, and the foam would spread that NaN to a block.
     mirrored = seen_in_waves(np.sqrt(image.clip(0)), first, 0.5 * waves, 0.25 * waves)
     mean = float(np.average(light[::4, ::4], weights=cover[dry_rows::4, ::4] + 1e-6))
-    gloss = (
-        lerp(*_WATER_GLOSS, roughness) * (1.25 - 0.5 * near) * smoothstep(light - mean, 0.35, 0.1)
-    )
+    without_foam = smoothstep(light - mean, 0.35, 0.1)
+    gloss = lerp(*_WATER_GLOSS, roughness) * (1.25 - 0.5 * near) * without_foam
     kept = scale(water[dry_rows:], 1 - gloss, out=water[dry_rows:])
     strength = gloss * (0.5 + 0.5 / (mean + 0.01) * light)
     add_scaled(kept, shrink(mirrored, light.shape[::-1]), strength)

@@ -85,10 +85,12 @@ class Projection:
         """Return ``sharp`` in the pixels of the frame. Beyond its box it is mirrored."""
         box = self.box
         shown = cv2.resize(self.sharp, (box.width, box.height), interpolation=cv2.INTER_CUBIC)
-        shift = np.array([[1, 0, box.x], [0, 1, box.y]], np.float32)
-        return cv2.warpAffine(
-            shown, shift, (width, height), flags=cv2.INTER_NEAREST, borderMode=cv2.BORDER_REFLECT
-        ).clip(0, 1)
+        margins = box.y, height - box.bottom, box.x, width - box.right
+        top, bottom, left, right = (max(0, margin) for margin in margins)
+        shown = cv2.copyMakeBorder(shown.clip(0, 1), top, bottom, left, right, cv2.BORDER_REFLECT)
+        return shown[top - box.y :, left - box.x :][
+            :height, :width
+        ]  # a box may exceed a tiny frame
 
 
 def _order_of(brightness: np.ndarray) -> np.ndarray:

@@ -142,9 +142,8 @@ class Follower:
         scene = shrink(square.cut(seen.picture, PLATE), (GRID, GRID))
         dimming = _SCENE_CONTRAST + (1 - _SCENE_CONTRAST) * blur(inside, 0.9)
         figure = cv2.convertScaleAbs(scale(scene.astype(np.float32), dimming))
-        log_light = np.log(
-            grey(seen.picture[top:bottom, left:right]).astype(np.float32) / 255 + 0.08
-        )
+        brightness = grey(seen.picture[top:bottom, left:right]).astype(np.float32)
+        log_light = np.log(brightness / 255 + 0.08)
         find_face = estimates.find_face if self._is_person else estimates.find_features
         skin, face = positions / size, find_face(scene, inside, unit)
         heights = (box.bottom - positions[..., 1]) / box.height
@@ -243,14 +242,12 @@ class Body:
         image, mask = source[in_view], mask[in_view]
         outside = cv2.distanceTransform(255 - pose.solid, cv2.DIST_L2, 3)
         points = np.flatnonzero(outside < FRINGE * pixels + 2)
-        points = np.pad(points, (0, -len(points) % _ROW_LENGTH), mode="edge").reshape(
-            -1, _ROW_LENGTH
-        )
+        padding = -len(points) % _ROW_LENGTH
+        points = np.pad(points, (0, padding), mode="edge").reshape(-1, _ROW_LENGTH)
         rows, columns = np.divmod(points.astype(np.int32), view.width)
         to_grid = pose.square.to_grid(view).astype(np.float32)
-        positions = (
-            np.array([columns, rows], np.float32) * to_grid[0, 0] + to_grid[:, 2, None, None]
-        )
+        positions = np.array([columns, rows], np.float32) * to_grid[0, 0]
+        positions += to_grid[:, 2, None, None]
         # Masks are often a little too tight, and a rim of the old colour would give the edit away.
         edge = blur(pose.solid / np.float32(255), max(0.9, 0.006 * pixels)).take(points)
 

@@ -68,20 +68,14 @@ class MaterialCourse:
         turns = turns_of([names[int(row)] for row in heard_at], cover, cues.times)
         push = Push.of(driver, cues.times)
         jolts = push.jolts * [[min(speed, 1) * x.motion.jolt] for x in shown[heard_at].by_frame]
+        steady = shown[heard_at].flowing(push.clock, speed)
         flowing = [
             replace(each, travel=(each.travel[0] + right, each.travel[1] + down))
-            for each, (right, down) in zip(
-                shown[heard_at].flowing(push.clock, speed), jolts.tolist(), strict=True
-            )
+            for each, (right, down) in zip(steady, jolts.tolist(), strict=True)
         ]
-        return cls(
-            np.fromiter(turns, object),
-            np.fromiter(flowing, object),
-            speed * cues.times,
-            strength,
-            cover,
-            onset_ages(driver, cues.times),
-        )
+        turns, flowing = np.fromiter(turns, object), np.fromiter(flowing, object)
+        ages = onset_ages(driver, cues.times)
+        return cls(turns, flowing, speed * cues.times, strength, cover, ages)
 
     def __getitem__(self, rows: slice | list[int]) -> MaterialCourse:
         return MaterialCourse(*(getattr(self, field.name)[rows] for field in fields(self)))

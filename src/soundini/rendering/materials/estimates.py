@@ -93,11 +93,8 @@ def light_bands(log_light: np.ndarray, inside: np.ndarray, unit: float) -> np.nd
     """Return a thing's light under the three wider :data:`BAND_BLURS`, and its local contrast, ``[h, w, 4]``."""
     core = cv2.erode(inside, np.ones((3, 3))) + 0.01 * inside
     middle, wide, broad = (blur_within(log_light, core, band * unit) for band in BAND_BLURS[1:])
-    contrast = (
-        np.sqrt(blur_within((log_light - wide) ** 2, core, 2 * BAND_BLURS[2] * unit))
-        + _MIN_CONTRAST
-    )
-    return np.dstack([middle, wide, broad, contrast])
+    variance = blur_within((log_light - wide) ** 2, core, 2 * BAND_BLURS[2] * unit)
+    return np.dstack([middle, wide, broad, np.sqrt(variance) + _MIN_CONTRAST])
 
 
 def steady_light(log_light: np.ndarray, earlier: np.ndarray) -> np.ndarray:

@@ -138,9 +138,8 @@ def soft(surface: Unlit) -> Shaded:
 @finish("wool, knitted wool, yarn, crochet", pattern=0.25, detail=0.4)
 def knitted(surface: Unlit) -> Shaded:
     stitches = _stitches(surface.skin + 0.06 * surface.body.form[:2], surface.body.pixels)
-    surface = _with_tufts(
-        replace(surface, lift=surface.lift + surface.pattern_weight**0.5 * stitches), 0.4
-    )
+    lift = surface.lift + surface.pattern_weight**0.5 * stitches
+    surface = _with_tufts(replace(surface, lift=lift), 0.4)
     return surface.expose(_side_lit(surface))
 
 
@@ -196,9 +195,8 @@ def _gloss(surface: Unlit, highlights: float = 0.02) -> np.ndarray:
 def _transmitted(surface: Unlit, share: float) -> np.ndarray:
     """Return the light of a material through which some share of the scene is seen."""
     body = surface.body
-    behind = (
-        look_up(body.behind, body.position + _REFRACTION_SHIFT * body.unit * surface.normal) ** 2
-    )
+    refracted = body.position + _REFRACTION_SHIFT * body.unit * surface.normal
+    behind = look_up(body.behind, refracted) ** 2
     # Steep parts show a far and darker part of the scene, and light gathers opposite the lamp.
     rays = (0.14 + 0.95 * smoothstep(surface.normal_z, 0.4, 0.75)) * np.exp(0.8 * surface.log_light)
     gathered = 0.55 * np.exp(-(((surface.key_cosine - 0.12) / 0.13) ** 2))
@@ -239,9 +237,8 @@ def _with_tufts(surface: Unlit, length: float) -> Unlit:
 def _rings(surface: Unlit) -> np.ndarray:
     """Return the colour of growth rings, which bend around the form as in a carving. Those of a few pixels fade."""
     body, skin = surface.body, surface.skin
-    bend, fibres = read_tiled(
-        patterns.clouds(texels_for(2 * body.pixels)), skin * channels(0.4, 0.12)
-    )
+    noise = patterns.clouds(texels_for(2 * body.pixels))
+    bend, fibres = read_tiled(noise, skin * channels(0.4, 0.12))
     radius = skin[0] + 0.55 * body.form[2] + 0.05 * bend
     late = (np.sin(np.pi / _RING_SPACING * radius) ** 2) ** 2 - 0.375
     depth = min(1.0, _RING_SPACING * body.pixels / 6) ** 2 * late + 0.15 * fibres
@@ -254,9 +251,8 @@ def _grown_matte(body: Body, share: np.ndarray) -> np.ndarray:
 
 
 def _veins(skin: np.ndarray) -> np.ndarray:
-    broad, thin = (
-        abs(read_tiled(patterns.lines()[1:], uv)) for uv in (0.45 * skin, 0.9 * skin[::-1])
-    )
+    field = patterns.lines()[1:]
+    broad, thin = (abs(read_tiled(field, uv)) for uv in (0.45 * skin, 0.9 * skin[::-1]))
     patches = sigmoid(1 + 1.5 * read_tiled(patterns.clouds()[:1], 0.4 * skin))
     veins = 0.6 * np.exp(-7 * broad) + 0.5 * np.exp(-2.2 * broad) + 0.35 * np.exp(-6 * thin)
     return np.minimum(patches * veins, 1)

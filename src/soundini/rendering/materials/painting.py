@@ -74,9 +74,8 @@ class Painting:
             is_placed = is_fluid or placement.staging(self.look).part
             return bool(_find_occluders(placement) or (is_placed and not self._shades(placement)))
 
-        is_needed = is_read & [
-            needs_every_frame(self.placements.of_frame(frame)) for frame in cues.frames.tolist()
-        ]
+        placements = map(self.placements.of_frame, cues.frames.tolist())
+        is_needed = is_read & [needs_every_frame(each) for each in placements]
         for start, stop in pairwise(self._run_starts(cues)):
             is_needed[start + np.flatnonzero(is_read[start:stop])[:1]] = True
         return is_needed | (is_read & (cues.frames % _PARSING_STEP == _PARSING_STEP - 1))
@@ -139,9 +138,7 @@ class Painting:
         exposure = exposure_of(*map(at.stage.inside, (frame.source, frame.mask)))
         body = Body.of(pose, frame.source, frame.mask, spills=spills, exposure=exposure)
         seconds, rings = float(course.seconds[row]), ripple_slope(body, float(course.ages[row]))
-        shaded = [
-            (shade(each, body, seconds=seconds, ripple=rings), height) for each, height in layers
-        ]
+        shaded = [(shade(each, body, seconds=seconds, ripple=rings), top) for each, top in layers]
         view = pose.view
         edited = frame.source.copy()
         edited[view.y : view.bottom, view.x : view.right], emitted = lay_materials(body, shaded)

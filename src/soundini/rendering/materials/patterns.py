@@ -31,15 +31,9 @@ def channels(*values: float) -> np.ndarray:
 def _interpolate(table: np.ndarray, positions: np.ndarray) -> np.ndarray:
     """Read a table at columns and rows, ``[2, H, W]``. Beyond the table, its border repeats."""
     values = np.empty((len(table), *positions.shape[1:]), np.float32)
-    for number, plane in enumerate(table):
-        cv2.remap(
-            plane,
-            positions[0],
-            positions[1],
-            cv2.INTER_LINEAR,
-            values[number],
-            cv2.BORDER_REPLICATE,
-        )
+    columns, rows = positions
+    for plane, result in zip(table, values, strict=True):
+        cv2.remap(plane, columns, rows, cv2.INTER_LINEAR, result, cv2.BORDER_REPLICATE)
     return values
 
 
@@ -125,9 +119,8 @@ def lines() -> np.ndarray:
     """Return the distance to the nearest crack of a Voronoi pattern in its cells, and a field whose zeros are veins."""
     positions = np.indices((_SIDE, _SIDE))[::-1] / _SIDE
     bent = _CRACK_CELLS * positions + 0.13 * np.stack([_noise(3, 5, 70), _noise(4, 5, 70)])
-    seeds = 0.5 + 0.45 * np.tanh(_gaussian(5, 2 * _CRACK_CELLS**2)).reshape(
-        2, _CRACK_CELLS, _CRACK_CELLS
-    )
+    jitter = _gaussian(5, 2 * _CRACK_CELLS**2).reshape(2, _CRACK_CELLS, _CRACK_CELLS)
+    seeds = 0.5 + 0.45 * np.tanh(jitter)
     nearest = second = np.full((_SIDE, _SIDE), np.inf)
     for offset in product((-1, 0, 1), repeat=2):
         cell = np.floor(bent).astype(int) + np.reshape(offset, (2, 1, 1))

@@ -26,28 +26,23 @@ def remove_rim(image: np.ndarray, outside: np.ndarray, reach: float) -> np.ndarr
     normals = np.array([cv2.Sobel(smooth, cv2.CV_32F, *x)[rows, columns] for x in ((1, 0), (0, 1))])
     right, down = normals / (np.hypot(*normals) + 1e-3)
 
-    def index_at(how_far: float) -> np.ndarray:
+    def index_at(target: float) -> np.ndarray:
         """Return the flat index of the pixel on the same normal at some distance from the outline."""
-        y = np.rint(rows + (how_far - distance) * down).astype(int).clip(0, len(outside) - 1)
-        x = (
-            np.rint(columns + (how_far - distance) * right)
-            .astype(int)
-            .clip(0, outside.shape[1] - 1)
-        )
+        y = np.rint(rows + (target - distance) * down).astype(int).clip(0, len(outside) - 1)
+        x = np.rint(columns + (target - distance) * right).astype(int).clip(0, outside.shape[1] - 1)
         return y * outside.shape[1] + x
 
     # Tell a blurred outline from a sharp one by its profile along the normal, averaged over a few pixels.
     light = grey(image)
-    profile = np.array([light.take(index_at(how_far)) for how_far in range(-4, 7, 2)], np.float32)
+    profile = np.array([light.take(index_at(target)) for target in range(-4, 7, 2)], np.float32)
     steps = 5 * np.abs(np.diff(profile, axis=0)).max(0), np.abs(profile[-1] - profile[0])
     grid = len(outside) // 4 + 1, outside.shape[1] // 4 + 1
     cells = rows // 4 * grid[1] + columns // 4
     sums = (np.bincount(cells, each, grid[0] * grid[1]).reshape(grid) for each in steps)
     steepest, whole = (cv2.blur(each, (5, 5)).take(cells) for each in sums)
     beyond = index_at(reach)
-    share = smoothstep(steepest / (whole + 1e-3), *_BLURRED_STEEPNESS) * (
-        outside.take(beyond) > distance
-    )
+    is_blurred = smoothstep(steepest / (whole + 1e-3), *_BLURRED_STEEPNESS)
+    share = is_blurred * (outside.take(beyond) > distance)
     cleaned = image.copy()
     rim, background = image[rows, columns].astype(np.float32), cleaned.reshape(-1, 3)[beyond]
     cleaned[rows, columns] = np.rint(lerp(rim, background, share[:, None]))

@@ -56,25 +56,19 @@ class KeptInShot:
 
     def of_frame(self, frame: int, size: tuple[int, int]) -> Kept:
         """Sort what is kept in a frame of the video, at some height and width."""
-        row = frame - self.footage.frames.start
-        height, width = size
-        all_overlays, in_scene, may_wade = np.zeros((3, *size), np.float32)
+        row, (height, width) = frame - self.footage.frames.start, size
+        overlays, in_scene, may_wade = np.zeros((3, *size), np.float32)
         for matte, may_be_fixed in zip(self.mattes, self._may_be_fixed, strict=True):
-            alpha = shrink(matte.alpha[row], (width, height))
-            found = (
-                self._find_fixed(matte, row) if may_be_fixed else np.zeros((2, 1, 1), np.float32)
-            )
-            fixed, overlaid = (alpha * (shrink(x, (width, height)) > 0.5) for x in found)
-            all_overlays, in_scene = (
-                np.maximum(all_overlays, overlaid),
-                np.maximum(in_scene, alpha - overlaid),
-            )
+            alpha, fixed, overlaid = shrink(matte.alpha[row], (width, height)), 0, 0
+            if may_be_fixed:
+                marks = self._find_fixed(matte, row)
+                fixed, overlaid = (alpha * (shrink(x, (width, height)) > 0.5) for x in marks)
+            overlays = np.maximum(overlays, overlaid)
+            in_scene = np.maximum(in_scene, alpha - overlaid)
             may_wade = np.maximum(may_wade, alpha - fixed)
-        if not all_overlays.any():
+        if not overlays.any():
             return Kept(None, in_scene, may_wade)
-        overlay = Overlay(
-            all_overlays
-        )  # the parser takes a caption for a part of whoever touches it
+        overlay = Overlay(overlays)  # the parser takes a caption for a part of whoever touches it
         return Kept(overlay, overlay.fill(in_scene), overlay.fill(may_wade))
 
     @cached_property
@@ -106,22 +100,15 @@ class KeptInShot:
         is_figure = inside > _MIN_SHARE_ON_FIGURE * total(alpha)
         is_figure &= inside**2 > _MIN_SHARE_OF_FIGURE * total(sizes)
         is_fixed = is_band | ~is_figure
-        neighbours = {
-            min(max(row + step, self._rows[0]), self._rows[-1])
-            for step in (-_STILL_FRAMES, _STILL_FRAMES)
-        }
-        if matte.way == "file" and (others := neighbours - {row}):
-            changes = (
-                np.abs(fit_within(matte.alpha[n], _WORKING_SIDE) - alpha) > _ALPHA_NOISE
-                for n in others
-            )
-            is_fixed &= np.any([total(each) == 0 for each in changes], 0)
+        first, last = self._rows[0], self._rows[-1]
+        neighbours = {max(row - _STILL_FRAMES, first), min(row + _STILL_FRAMES, last)} - {row}
+        if matte.way == "file" and neighbours:
+            others = (fit_within(matte.alpha[n], _WORKING_SIDE) for n in neighbours)
+            is_fixed &= np.any([total(np.abs(x - alpha) > _ALPHA_NOISE) == 0 for x in others], 0)
         # If the camera stands still, a stone that the user clicked stays in its place just as a logo does.
-        is_unambiguous = (
-            matte.way == "file" or np.ptp(self.shot.moved, axis=0).max() > _MIN_CAMERA_MOVE
-        )
+        camera_moves = np.ptp(self.shot.moved, axis=0).max() > _MIN_CAMERA_MOVE
         may_be_overlay = matte.way != "parts" and alpha.mean() <= OVERLAY
-        is_overlay = is_fixed & may_be_overlay & (is_band | is_unambiguous)
+        is_overlay = is_fixed & may_be_overlay & (is_band | (matte.way == "file" or camera_moves))
         return np.array([is_fixed, is_overlay], np.float32)[:, labels.astype(np.intp)]
 
     @cached_property

@@ -433,11 +433,9 @@ class Placements:
         timed.sort(key=lambda item: 0 <= item[0] < count)
         self.shots: list[Placement] = []
         for shot in footage.camera.shots:
-            candidates = [(0, point) for point in points if point.moment is None]
-            candidates += [
-                (min(max(row, 0), count - 1) - shot.first, point) for row, point in timed
-            ]
-            last = next((each for each in candidates[::-1] if 0 <= each[0] < len(shot)), None)
+            options = [(0, point) for point in points if point.moment is None]
+            options += [(min(max(row, 0), count - 1) - shot.first, point) for row, point in timed]
+            last = next((each for each in options[::-1] if 0 <= each[0] < len(shot)), None)
             self.shots.append(Placement(footage, shot, region, recipe, last))
         self._of_row = [each for each in self.shots for _ in range(len(each.shot))]
 

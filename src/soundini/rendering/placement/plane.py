@@ -120,9 +120,8 @@ class TiledPlane:
         current, position = _centred(self.homography, middle)
         fresh, _ = _centred(TiledPlane.fit(mask, self.facing, vanishing).homography, middle)
         wanted = _project(fresh, points)
-        distortion = np.abs(_project(current, points) - wanted).mean() / (
-            np.abs(wanted).mean() + 1e-6
-        )
+        error = np.abs(_project(current, points) - wanted).mean()
+        distortion = error / (np.abs(wanted).mean() + 1e-6)
         blend = min(max(_RELAXATION * (distortion - _FREE_DISTORTION), 0), 1)
         return replace(self, homography=_shift(position) @ (current + blend * (fresh - current)))
 

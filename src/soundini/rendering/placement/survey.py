@@ -200,9 +200,8 @@ class _GroundMotion:
         move = complex(footage.to_stage(frame + 1, before + background.at(before))) - point
         in_view = complex(min(max(point.real, -half), half), min(max(point.imag, -0.5), 0.5))
         parallax, growth = _fit_local_motion(*self._points[frame], in_view)
-        weight = min(
-            1.0, _MAX_PARALLAX * self._parallax[frame] / max(abs(parallax), abs(growth) / 2, 1e-9)
-        )
+        limit = _MAX_PARALLAX * self._parallax[frame]
+        weight = min(1.0, limit / max(abs(parallax), abs(growth) / 2, 1e-9))
         move += weight * parallax
         return move.real, move.imag, background.twist.real + weight * growth
 
@@ -230,9 +229,8 @@ class _GroundMotion:
             height, width = static.shape
             rows = ((np.imag(staged) + 0.5) * height).astype(int).clip(0, height - 1)
             columns = ((np.real(staged) / footage.aspect + 0.5) * width).astype(int)
-            found.append(
-                (staged, parallax, tracks[:, 4] * static[rows, columns.clip(0, width - 1)])
-            )
+            weights = tracks[:, 4] * static[rows, columns.clip(0, width - 1)]
+            found.append((staged, parallax, weights))
         return found
 
     @cached_property
@@ -242,10 +240,9 @@ class _GroundMotion:
         for points, parallax, weights in self._points:
             near = weights * np.maximum(np.imag(points), 0)
             speeds.append(abs(median_move(parallax, near)) if near.sum() > _REGULARISATION else 0.0)
-        spans = (
-            (max(0, n - _PARALLAX_FRAMES), n + _PARALLAX_FRAMES + 1) for n in range(len(speeds))
-        )
-        return [float(np.median(speeds[start:stop])) for start, stop in spans]
+        span = _PARALLAX_FRAMES
+        windows = (speeds[max(0, n - span) : n + span + 1] for n in range(len(speeds)))
+        return [float(np.median(window)) for window in windows]
 
 
 def _static_map(shares: np.ndarray) -> np.ndarray:
@@ -300,10 +297,7 @@ def _fit_local_motion(
         inlier_weights = near * agreement(moves - move - growth * aside, _OUTLIER_DISTANCE)
         inlier_weights /= inlier_weights.sum()
         centred = aside - inlier_weights @ aside
-        growth = float(
-            (inlier_weights * centred)
-            @ np.real(moves)
-            / (inlier_weights @ centred**2 + _REGULARISATION)
-        )
+        variance = inlier_weights @ centred**2 + _REGULARISATION
+        growth = float((inlier_weights * centred) @ np.real(moves) / variance)
         move = complex(inlier_weights @ (moves - growth * aside))
     return move, growth

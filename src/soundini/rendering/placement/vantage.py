@@ -49,9 +49,8 @@ class Stance:
             rows = np.flatnonzero(framing.subject.max(1) > 0.5) + 1
             ends = rows[[0, -1]] / len(framing.subject) if len(rows) else _DEFAULT_HEAD_AND_FEET
             by_frame = {0: (*ends, shot.aspect / 2)}
-        curves = (
-            np.interp(range(len(shot)), [*by_frame], x) for x in np.array([*by_frame.values()]).T
-        )
+        columns = np.array([*by_frame.values()]).T
+        curves = (np.interp(range(len(shot)), [*by_frame], values) for values in columns)
         return cls(*map(_smoothed, curves))
 
     @property

@@ -33,8 +33,7 @@ def bare_feet(kept: np.ndarray, waders: list[np.ndarray], mattes: Mattes) -> np.
 def _may_stoop(alpha: np.ndarray, mattes: Mattes) -> bool:
     """Return whether a thing may have a head near the ground: anything but a vehicle, and people who stand."""
     is_upright = alpha.any(1).sum() > alpha.any(0).sum()
-    never_stooping = total_share(
-        mattes.parts, *(("vehicle", "person") if is_upright else ("vehicle",))
-    )
+    kinds = ("vehicle", "person") if is_upright else ("vehicle",)
+    never_stooping = total_share(mattes.parts, *kinds)
     small = shrink(alpha, never_stooping.shape[::-1])
     return bool((never_stooping * small).sum() < 0.7 * small.sum())

@@ -11,6 +11,7 @@ from soundini.editing.masks import requested
 from soundini.editing.request.edit import preset_for
 from soundini.media.sound import Sound
 from soundini.scene.parser import SceneParser
+from thinning import crossed
 
 pytestmark = pytest.mark.long
 
@@ -72,9 +73,11 @@ def test_no_light_falls_on_a_caption(way):
     assert not np.array_equal(edited, frames)
 
 
-@pytest.mark.parametrize("way", ["sea", "material"])
-@pytest.mark.parametrize(("place", "colour"), [(APART, RED), (APART, WHITE), (IN_SKY, RED)])
-def test_water_neither_mirrors_a_caption_nor_foams_around_it(way, place, colour):
+@pytest.mark.parametrize(
+    ("way", "caption"), crossed(["sea", "material"], [(APART, WHITE), (APART, RED), (IN_SKY, RED)])
+)
+def test_water_neither_mirrors_a_caption_nor_foams_around_it(way, caption):
+    place, colour = caption
     edited = edit(captioned(place, colour), way, ["caption.png"])
     plain = edit(SCENE, way, ["caption.png"])
     difference = np.abs(1.0 * edited - plain) * (1 - mask_of(place))[..., None]

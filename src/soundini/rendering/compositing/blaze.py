@@ -13,7 +13,7 @@ from soundini.base.seeds import stable_seed
 from soundini.kit.layout import Spot
 from soundini.rendering.compositing.elements import add_flash, add_sparks, flame_size, reshaping
 from soundini.rendering.compositing.fronts import risen
-from soundini.rendering.compositing.layers import lay_over
+from soundini.rendering.compositing.layers import blur_widely, lay_over
 from soundini.rendering.compositing.place import Place
 from soundini.rendering.compositing.standing import reflections_of
 from soundini.rendering.compositing.stream import Frame
@@ -57,11 +57,13 @@ def show_blaze(place: Place, flames: np.ndarray, *, is_wall: bool) -> Frame:
     glow = cv2.resize(behind[..., 0] + in_front[..., 0], (48, 32), interpolation=cv2.INTER_AREA)
     glow = place.to_plate_size(blur(glow, 3))
     nearest = float(lerp(place.horizon, feet, is_wall * _ROWS_BEHIND[-1][0]))
-    ground = _scorched_ground(place, behind[..., :3], nearest, glow)
+    colours = cv2.cvtColor(behind, cv2.COLOR_RGBA2RGB)
+    clipped = colours.clip(0, 1)
+    ground = _scorched_ground(place, clipped, nearest, glow)
     plate = blend(ground, _billowing_smoke(place), place.far.banks)
     screen(plate, tint(0.45 * glow * place.far.banks, _FIRELIGHT).clip(0, 1))
-    plate = add_scaled(behind[..., :3].copy(), plate, 1 - behind[..., 3].clip(0, 1)).clip(0, 1)
-    screen(plate, _BLOOM_STRENGTH * blur(behind[..., :3].clip(0, 1), 0.02 * height))
+    plate = add_scaled(colours, plate, 1 - behind[..., 3].clip(0, 1)).clip(0, 1)
+    screen(plate, _BLOOM_STRENGTH * blur_widely(clipped, 0.02 * height))
     burning = place.show(plate, min(1, at.held / FULL_FROM), foreground=in_front)
     return risen(burning, at.shown if is_wall else at.amount)
 
@@ -69,10 +71,11 @@ def show_blaze(place: Place, flames: np.ndarray, *, is_wall: bool) -> Frame:
 def _scorched_ground(place: Place, flames: np.ndarray, row: float, glow: np.ndarray) -> np.ndarray:
     """Return a stone ground with glowing cracks, which reflects the flames that stand on ``row``."""
     stone, heights = place.bare_ground()
-    reflection = blur(place.mirrored(flames.clip(0, 1), row, np.tanh(heights)), 0.012 * len(stone))
+    reflection = blur_widely(place.mirrored(flames, row, np.tanh(heights)), 0.012 * len(stone))
     reflection = scale(reflection, np.exp(-np.abs(place.rows - row) / 0.3) + 0 * stone)
     _, subject_reflection = reflections_of(place.standing, place.small, 0, 0.4 * np.tanh(heights))
-    light = tint(0.35 * glow + _UNLIT_GROUND, _FIRELIGHT) + _REFLECTION_TINT * reflection
+    light = tint(0.35 * glow + _UNLIT_GROUND, _FIRELIGHT)
+    light += cv2.transform(reflection, np.diag(_REFLECTION_TINT))
     ground = scale(light, np.tanh(stone) * 1.3 * (1 - 0.85 * np.sqrt(subject_reflection)))
     heat = smoothstep(stone, 0.62, 0.2) * smoothstep(heights, -0.2, -1.2)
     ground += tint(heat * (0.6 + 0.4 * place.at.level), _EMBER_COLOUR)

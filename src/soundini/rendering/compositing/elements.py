@@ -41,6 +41,7 @@ _CLOUD_X_RANGE = (0.2, 0.8)  # shares of the frame's width between which a cloud
 _HEIGHT_EXPONENT = 0.6  # the height follows the amount to this power, and the width does the rest
 _CLOUD_WARP = 0.05  # how far noise warps the rim of a cloud, as a share of its height
 _FLAME_WARP = 0.35  # the same for the tips of each further fire
+_FLAME_WARP_GRID = (48, 48)  # columns and rows at which that smooth noise is read
 _FLASH_SECONDS = 0.09  # in which the flash of an explosion falls to a third
 _FLASH_COLOUR = np.array([1.3, 1.05, 0.7], np.float32)
 
@@ -188,7 +189,9 @@ def reshaping(at: CuedFrame, number: int) -> Bend | None:
         return None
 
     def bend(rows: np.ndarray, columns: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-        down, across = _noise_pair(at, rows + number, columns, 0.45, octaves=1)
+        coarse = (cv2.resize(x, _FLAME_WARP_GRID) for x in (rows + number, columns))
+        noises = _noise_pair(at, *coarse, cell=0.45, octaves=1)
+        down, across = (cv2.resize(noise, rows.shape[::-1]) for noise in noises)
         return rows + _FLAME_WARP * (1.15 - rows) * down, columns + 0.5 * _FLAME_WARP * across
 
     return bend

@@ -1,9 +1,9 @@
 """Add foam to sampled water where it meets figures and banks."""
 
-import cv2
 import numpy as np
 
 from soundini.base.pixels import blend, blur, grey, scale, smoothstep
+from soundini.rendering.compositing.layers import blur_widely
 
 _FOAM_SPREAD = (0.04, 0.012)  # from a waterline, sideways and down, in frame heights
 _FOAM_COLOUR = np.array([0.9, 0.97, 1], np.float32)
@@ -25,30 +25,20 @@ def add_foam(
     across, down = (height * each for each in _FOAM_SPREAD)
     dry, sunk = front * (1 - alpha), smoothstep(front, 0.5, 0.9) * alpha
     below_dry = _shifted_down(dry, down)
-    waterline = _blur_widely(sunk * below_dry, across, down)
+    waterline = blur_widely(sunk * below_dry, across, down)
     amount = np.tanh(5 * np.sqrt(waterline.clip(0)))
-    bank = _blur_widely(alpha * _shifted_down((1 - alpha) * (1 - front), down), down)
-    far_from_figures = 1 - np.tanh(6 * _blur_widely(front, down))
+    bank = blur_widely(alpha * _shifted_down((1 - alpha) * (1 - front), down), down)
+    far_from_figures = 1 - np.tanh(6 * blur_widely(front, down))
     amount = np.maximum(amount, _FOAM_AT_BANKS * np.tanh(4 * bank) * alpha * far_from_figures)
     light = grey(water)
     ripples = blur(light, 0.1 * down) - blur(light, 0.6 * down)
-    ripples /= np.sqrt(_blur_widely(ripples**2, 2 * down) + 1e-6)
+    ripples /= np.sqrt(blur_widely(ripples**2, 2 * down) + 1e-6)
     foam = smoothstep(amount * (0.7 + 0.3 * roughness + 0.33 * ripples), 0.1, 1.45)
     white = min(0.95, 2.2 * float(np.average(light, weights=alpha + 1e-6)))
-    shadow = _blur_widely(_shifted_down(front, 2 * down), 2 * down)
+    shadow = blur_widely(_shifted_down(front, 2 * down), 2 * down)
     water = scale(water, 1 - _SHADOW_STRENGTH * shadow)
-    alpha = alpha - _LEG_VISIBILITY * sunk * _blur_widely(below_dry, down)
+    alpha = alpha - _LEG_VISIBILITY * sunk * blur_widely(below_dry, down)
     return blend(water, white * _FOAM_COLOUR, 0.9 * foam), alpha + (1 - alpha) * 0.8 * foam * front
-
-
-def _blur_widely(field: np.ndarray, across: float, down: float | None = None) -> np.ndarray:
-    """Apply a Gaussian blur with deviations in pixels, on a grid that is as coarse as they allow."""
-    size, sigmas = np.array(field.shape[::-1]), np.array([across, down or across])
-    coarse = np.ceil(size / np.maximum(1, sigmas / 2)).astype(int)
-    x, y = (sigmas * coarse / size).tolist()
-    small = cv2.resize(field, coarse.tolist(), interpolation=cv2.INTER_AREA)
-    # The floor keeps out denormal numbers, which are slow.
-    return cv2.resize(cv2.GaussianBlur(small + 1e-12, (0, 0), x, sigmaY=y), size.tolist())
 
 
 def _shifted_down(field: np.ndarray, rows: float) -> np.ndarray:

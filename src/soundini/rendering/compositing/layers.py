@@ -98,3 +98,13 @@ def add_layer(
     image = image.clip(0, 1)
     screen(image, scene.enlarged(_BLOOM_STRENGTH * bloom(scale(glow, 1 - front))))
     return image
+
+
+def blur_widely(field: np.ndarray, across: float, down: float | None = None) -> np.ndarray:
+    """Blur a field or an image by a Gaussian with deviations in pixels, on a grid that is as coarse as they allow."""
+    size, sigmas = np.array(field.shape[1::-1]), np.array([across, down or across]).clip(0.01)
+    coarse = np.ceil(size / np.maximum(1, sigmas / 2)).astype(int)
+    x, y = (sigmas * coarse / size).tolist()
+    small = cv2.resize(field, coarse.tolist(), interpolation=cv2.INTER_AREA)
+    # The floor keeps out denormal numbers, which are slow.
+    return cv2.resize(cv2.GaussianBlur(small + 1e-12, (0, 0), x, sigmaY=y), size.tolist())

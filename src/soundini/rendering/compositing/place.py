@@ -11,11 +11,22 @@ from functools import cached_property
 import cv2
 import numpy as np
 
-from soundini.base.pixels import add_scaled, blend, blur, grey, lerp, scale, screen, smoothstep
+from soundini.base.pixels import (
+    LUMA,
+    add_scaled,
+    blend,
+    blur,
+    box_above,
+    grey,
+    lerp,
+    scale,
+    screen,
+    smoothstep,
+)
 from soundini.base.resize import shrink, size_within
 from soundini.kit.scene import Scene
 from soundini.rendering.compositing.floor import Floor
-from soundini.rendering.compositing.layers import CuedFrame
+from soundini.rendering.compositing.layers import CuedFrame, blur_widely
 from soundini.rendering.compositing.scenery import Scenery
 from soundini.rendering.compositing.standing import StandingFigure, shadows_of
 from soundini.rendering.compositing.stream import Frame
@@ -42,6 +53,7 @@ _HIGHLIGHT_EXPONENT = 1.5  # its highlights take that gain once more, to this po
 _SATURATION_EXPONENT = 1.2  # its saturation takes that gain to this power
 _TABLE_EXPONENT = 2.5  # so does its table, which may get darker than a face
 _DAYLIGHT = 0.45  # mean brightness of a world by day
+_SUBJECT_MARGIN = 0.07  # of background that cleans the subject's edge, in longer sides of the frame
 _LEDGE_REACH = 0.18
 """Frame heights above a ledge from which the end of a body counts as hidden. Higher up, it is a chin or a hand."""
 _WAVE_SHIFT = 0.12  # share of its distance from the waterline by which a wave moves a reflection
@@ -132,42 +144,67 @@ class Place:
             sunk: the alpha of the subject's parts that the plate's ground hides.
             foreground: premultiplied RGBA of flames in front of the subject.
         """
-        scene, small, is_world = self.at.scene, self.small, self.staging.is_world
-        alpha, table = self._kept_alphas()
-        size = self.size[1], self.size[0]
-        background = shrink((1 - alpha) * (1 - table), size) ** 4 + 1e-6
-        old_light = np.average(small, (0, 1), background).astype(np.float32)
-        plate = self._with_motion_blur(plate) if is_world else _defocused(plate)
+        scene, (alpha, table) = self.at.scene, self._kept_alphas()
+        background = shrink((1 - alpha) * (1 - table), self.size[::-1]) ** 4 + 1e-6
+        plate = self._with_motion_blur(plate) if self.staging.is_world else _defocused(plate)
         if cover < 1:
-            sigma = 4 * _DEFOCUS_RADIUS * max(size)
-            hazy = scale(blur(scale(small, background), sigma), 1 / blur(background, sigma))
+            sigma = 4 * _DEFOCUS_RADIUS * max(self.size)
+            hazy = blur_widely(scale(self.small, background), sigma)
+            hazy = scale(hazy, 1 / blur_widely(background, sigma))
             plate = lerp(hazy, plate, float(smoothstep(cover, 0.2, 1)))
-        # A white wall does not light a subject better than the day does.
-        old_light = (
-            old_light * min(1, _DAYLIGHT / (old_light.mean() + 1e-6)) if is_world else old_light
-        )
-        gain = _subject_gain(
-            old_light, plate.mean((0, 1)), _BODY_LIMITS if is_world else _FACE_LIMITS
-        )
-        subject = (own_colours(scene.picture, alpha) * gain).clip(0, 1)
-        subject = _without_sunlight(subject, gain) if is_world else subject
+        gain, image = self._subject_gain(plate, background), _enlarged(plate, scene)
+        if table.any():
+            table_gain = np.diag(np.minimum(gain, gain**_TABLE_EXPONENT))
+            image = blend(image, cv2.transform(scene.picture, table_gain), table)
+        dry = alpha if sunk is None else alpha * (1 - shrink(sunk, alpha.shape[::-1]))
+        if box := box_above(alpha, 0, round(_SUBJECT_MARGIN * max(scene.size))):
+            subject = self._relit_subject(box, alpha, gain, plate, foreground)
+            image[box] = blend(image[box], subject, dry[box])
+        footage_alpha = 1 - (1 - dry) * (1 - table)
         if foreground is not None:
-            subject = _firelit(subject, alpha, plate + foreground[..., :3], self.stance.height)
-        wrap_sigma = 0.006 * max(size) * min(1, self.stance.height if is_world else 1)
-        rim = _LIGHT_WRAP * blur(shrink(1 - alpha, size), wrap_sigma)
-        screen(subject, _enlarged(scale(blur(plate, 0.02 * max(size)), rim), scene))
-        lit = scene.picture * np.minimum(gain, gain**_TABLE_EXPONENT)
-        image = blend(_enlarged(plate, scene), lit, table)
-        alpha = alpha if sunk is None else alpha * (1 - shrink(sunk, alpha.shape[::-1]))
-        image, footage_alpha = blend(image, subject, alpha), 1 - (1 - alpha) * (1 - table)
+            *colours, opacity = cv2.split(cover * _enlarged(foreground, scene).clip(0, 1))
+            image = add_scaled(cv2.merge(colours), image, 1 - opacity)
+            footage_alpha *= 1 - opacity
+        if (shown := min(1, 4 * cover)) < 1:
+            image = lerp(scene.picture, image, shown)
+        return self.at.with_scene(image, None, shown * (1 - footage_alpha))
+
+    def _subject_gain(self, plate: np.ndarray, background: np.ndarray) -> np.ndarray:
+        """Return the gain on the subject's colours, by the mean colours of the plate and of the filmed ``background``."""
+        old = np.average(self.small[::4, ::4], (0, 1), background[::4, ::4])
+        if self.staging.is_world:  # a white wall does not light a subject better than the day does
+            old *= min(1, _DAYLIGHT / (old.mean() + 1e-6))
+        change = _RELIGHT_EXPONENT * np.log((np.array(cv2.mean(plate))[:3] + 0.05) / (old + 0.05))
+        least, most, hue = _BODY_LIMITS if self.staging.is_world else _FACE_LIMITS
+        cast = hue * np.tanh(0.5 * (change - change.mean()) / hue)
+        return (np.exp(change.mean()).clip(least, most) * np.exp(cast)).astype(np.float32)
+
+    def _relit_subject(
+        self,
+        box: tuple[slice, slice],
+        alpha: np.ndarray,
+        gain: np.ndarray,
+        plate: np.ndarray,
+        foreground: np.ndarray | None,
+    ) -> np.ndarray:
+        """Return the subject's colours within a box of the scene, in the light of the plate and of any flames."""
+        scene, is_world = self.at.scene, self.staging.is_world
+        subject = own_colours(scene.picture[box], alpha[box])
+        subject = cv2.transform(subject, np.diag(gain)).clip(0, 1)
+        if is_world:
+            subject = _without_sunlight(subject, gain)
+        around = shrink(1 - alpha, self.size[::-1])
+        size = min(1, self.stance.height) if is_world else 1
         if foreground is not None:
-            colours, opacity = np.dsplit(cover * _enlarged(foreground, scene).clip(0, 1), [3])
-            image = add_scaled(colours.copy(), image, 1 - opacity[..., 0])
-            footage_alpha *= 1 - opacity[..., 0]
-        shown = min(1, 4 * cover)
-        return self.at.with_scene(
-            lerp(scene.picture, image, shown), None, shown * (1 - footage_alpha)
-        )
+            flames = plate + cv2.cvtColor(foreground, cv2.COLOR_RGBA2RGB)
+            glow, rim = (_enlarged(x, scene)[box] for x in _firelight(flames, around, size))
+            rim = _FIRELIGHT_ON_EDGES * rim * (0.45 + subject)
+            subject *= _OWN_LIGHT_BY_FIRE + _FIRELIGHT_ALL_OVER * glow.clip(0, 1) * (1 - subject)
+            screen(subject, rim)
+        wrap = _LIGHT_WRAP * blur(around, 0.006 * max(self.size) * size)
+        light = scale(blur_widely(plate, 0.02 * max(self.size)), wrap)
+        screen(subject, _enlarged(light, scene)[box])
+        return subject
 
     @property
     def vantage(self) -> Vantage:
@@ -248,35 +285,24 @@ def _defocused(plate: np.ndarray) -> np.ndarray:
     return np.sqrt(cv2.filter2D(light, -1, disc / disc.sum()).clip(0, 1))
 
 
-def _subject_gain(
-    old: np.ndarray, new: np.ndarray, limits: tuple[float, float, float]
-) -> np.ndarray:
-    """Return the gain on the subject's colours, given the mean colour of its background before and after."""
-    change = _RELIGHT_EXPONENT * np.log((new + 0.05) / (old + 0.05))
-    least, most, hue = limits
-    cast = hue * np.tanh(0.5 * (change - change.mean()) / hue)
-    return (np.exp(change.mean()).clip(least, most) * np.exp(cast)).astype(np.float32)
-
-
 def _without_sunlight(subject: np.ndarray, gain: np.ndarray) -> np.ndarray:
     """Take the highlights and some colour from a subject that has lost light. Its shadows stay, or it would drown."""
-    dim, bright = np.minimum(gain, 1), grey(subject)
-    subject = blend(subject, subject * dim**_HIGHLIGHT_EXPONENT, bright)
-    return lerp(grey(subject)[..., None], subject, float(dim.max()) ** _SATURATION_EXPONENT)
+    dim = np.minimum(gain, 1)
+    dimmed = cv2.transform(subject, np.diag(dim**_HIGHLIGHT_EXPONENT))
+    saturation = float(dim.max()) ** _SATURATION_EXPONENT
+    return cv2.transform(blend(subject, dimmed, grey(subject)), lerp(LUMA, np.eye(3), saturation))
 
 
-def _firelit(
-    subject: np.ndarray, alpha: np.ndarray, flames: np.ndarray, height: float
-) -> np.ndarray:
-    """Light a subject by the flames around it: all over, and most along its edges. ``height`` is in frame heights."""
-    size, unit = alpha.shape[::-1], min(1, height) * len(flames)
-    around = 1 - shrink(alpha, (flames.shape[1], len(flames)))
-    glow = cv2.resize(blur(shrink(flames, (24, 16)), 2.5), size, interpolation=cv2.INTER_CUBIC)
-    near = blur(scale(flames, around), 0.05 * unit)
-    edge = cv2.resize(scale(near, 2 * blur(around, 0.012 * unit) + blur(around, 0.05 * unit)), size)
-    lit = subject * (_OWN_LIGHT_BY_FIRE + _FIRELIGHT_ALL_OVER * glow.clip(0, 1) * (1 - subject))
-    screen(lit, (_FIRELIGHT_ON_EDGES * edge * (0.45 + subject)).clip(0, 1))
-    return lit
+def _firelight(flames: np.ndarray, around: np.ndarray, size: float) -> list[np.ndarray]:
+    """Return the light of flames all over a subject, at a small size, and their light along its edges.
+
+    Args:
+        around: 1 less the subject's alpha, and ``size`` its height in frame heights.
+    """
+    unit = size * len(flames)
+    edges = 2 * blur(around, 0.012 * unit) + blur_widely(around, 0.05 * unit)
+    near = blur_widely(scale(flames, around), 0.05 * unit)
+    return [blur(shrink(flames, (24, 16)), 2.5), scale(near, edges)]
 
 
 def _enlarged(small: np.ndarray, scene: Scene) -> np.ndarray:

@@ -7,11 +7,11 @@ here return a plate, and the alpha of the subject's parts that have sunk into it
 import cv2
 import numpy as np
 
-from soundini.base.pixels import blend, blur, grey, lerp, smoothstep, tint
+from soundini.base.pixels import LUMA, blend, blur, grey, lerp, smoothstep, tint
 from soundini.base.resize import fit_within, shrink
 from soundini.base.seeds import stable_seed
 from soundini.rendering.compositing.foam import add_foam
-from soundini.rendering.compositing.layers import CuedFrame
+from soundini.rendering.compositing.layers import CuedFrame, blur_widely
 from soundini.rendering.compositing.place import Place
 from soundini.rendering.compositing.standing import dry_alpha, reflections_of
 from soundini.rendering.compositing.stream import Frame
@@ -50,7 +50,8 @@ def show_surface(place: Place, tiling: Tiling) -> Frame:
         plate = darken_storm(plate * brightness, place.at, tiling)
         if place.staging.horizon < 1:
             plate, sunk = _with_land_below(place, plate, tiling.look)
-    return place.show(plate * _footage_gain(place.small), tiling.cover, sunk)
+    plate = cv2.transform(plate, np.diag(_footage_gain(place.small)))
+    return place.show(plate, tiling.cover, sunk)
 
 
 def _distant_plate(place: Place, picture: np.ndarray) -> np.ndarray:
@@ -75,9 +76,10 @@ def _ground_plate(
     ).clip(0, 1)
     sky = (far.banks - far.land).clip(0) * (place.rows < place.horizon)
     low_sky = sky * np.exp(-np.abs(place.rows - place.horizon) / 0.2) + 1e-9
-    air = np.average(far.picture, (0, 1), low_sky).astype(np.float32)
+    air = np.average(far.picture[::4, ::4], (0, 1), low_sky[::4, ::4]).astype(np.float32)
     haze = _HAZE_OPACITY * np.exp(-(place.rows - place.horizon).clip(0) / _HAZE_FALLOFF)
-    ground = blend(blend(ground, ground * _BANK_TINT, far.mirrored), air, haze * (1 - far.land))
+    ground = blend(ground, cv2.transform(ground, np.diag(_BANK_TINT)), far.mirrored)
+    ground = blend(ground, air, haze * (1 - far.land))
     plate = _with_earlier_sky(place, blend(ground, far.picture, far.banks), sky)
     if is_water(look):
         return _in_water(place, plate, tiling)
@@ -96,7 +98,8 @@ def _with_land_below(place: Place, sky: np.ndarray, look: Look) -> tuple[np.ndar
 
     def with_land(ground: np.ndarray) -> np.ndarray:
         land = blend(ground, far.picture, far.banks)
-        land = lerp(grey(land)[..., None], land, 0.55) * (1.4 * light + 0.14)
+        # Take some of its colour, and give it the sky's light.
+        land = cv2.transform(land, (1.4 * light + 0.14)[:, None] * lerp(LUMA, np.eye(3), 0.55))
         haze = 0.3 * np.exp(-np.abs(below) / _HAZE_FALLOFF)
         return blend(sky, blend(land, 0.6 * glow, haze), cover)
 
@@ -173,7 +176,7 @@ def _with_earlier_sky(place: Place, plate: np.ndarray, sky: np.ndarray) -> np.nd
 
 def _relief(light: np.ndarray) -> np.ndarray:
     """Return how far each pixel is lighter than its surroundings, from -1 to 1."""
-    relief = blur(light, 0.002 * len(light)) - blur(light, 0.03 * len(light))
+    relief = blur(light, 0.002 * len(light)) - blur_widely(light, 0.03 * len(light))
     return np.tanh(relief / (relief[len(light) // 2 :].std() + 1e-3))
 
 

@@ -83,13 +83,18 @@ class Scenery:
         warp = np.array([(steps[0], 0, -x * across - 0.5), (0, steps[1], -y * down - 0.5)])
         warp[:, 2] += np.divide(steps, 2)
         flags, border = cv2.INTER_CUBIC | cv2.WARP_INVERSE_MAP, cv2.BORDER_REPLICATE
-        image, land, banks, mirrored = (
-            cv2.warpAffine(field, warp, size[::-1], flags=flags, borderMode=border).clip(0, 1)
-            for field in (self.picture, self.land, self.banks, self.mirrored)
-        )
+        # Below the panorama, all rows are alike, so only those down to its edge are warped.
+        count = int(np.clip((y + height) * size[0] + 3 / steps[1], 1, size[0]))
+
+        def warped(field: np.ndarray) -> np.ndarray:
+            top_rows = cv2.warpAffine(field, warp, (size[1], count), flags=flags, borderMode=border)
+            return cv2.copyMakeBorder(top_rows.clip(0, 1), 0, size[0] - count, 0, 0, border)
+
+        mattes = cv2.split(warped(cv2.merge([self.land, self.banks, self.mirrored])))
         rows = (np.arange(size[0], dtype=np.float32)[:, None] / size[0] - y) / height
         fade = smoothstep(rows, 1, 0.93)
-        return type(self)(image, land * fade, banks * fade, mirrored * fade, self.extent)
+        land, banks, mirrored = (matte * fade for matte in mattes)
+        return type(self)(warped(self.picture), land, banks, mirrored, self.extent)
 
 
 def extent_of(kind: Land, vantage: Vantage) -> tuple[float, float, float, float]:

@@ -6,36 +6,39 @@ figure's matte. Lengths are in heights of the figure.
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from functools import reduce
 from typing import Self
 
 import cv2
 import numpy as np
 
-from soundini.base.pixels import blur, smoothstep
+from soundini.base.pixels import blur, box_above, scale, smoothstep
 from soundini.base.resize import shrink
 from soundini.scene.figures import Figure
 
 _MAX_STRIDE = 0.13  # how far a farther foot may stand above the nearest
 _MAX_SLOPE = 0.3  # of the line between the feet
-_WATERLINE_SOFTNESS = 0.008  # half its width
+_SOFTNESS = 0.008  # half the width of a waterline
 _MAX_FOOT_WIDTH = 0.12  # if a figure is wider at the frame's bottom, more than a foot is cut off
 _SHADOW_LENGTH = 0.2  # towards the camera
 _SHADOW_SHEAR = 2.2  # how much farther a shadow reaches to the right
 _CAST_SHADOW_OPACITY = 0.5
 _CONTACT_SHADOW_OPACITY = 0.55
+_MARGIN = 0.7  # beside a figure, beyond which neither its shadow nor its reflection reaches
 _REFLECTION_FALLOFF = 0.55  # distance over which a reflection falls to a third
 
 
 @dataclass(frozen=True, eq=False)
 class StandingFigure:
-    """One figure, measured in the pixels of its alpha.
+    """One figure, measured in pixels.
 
     Args:
-        ground: the row on which each column stands, ``[W]``. It lies below a figure that jumps.
+        box: the part of the frame that the figure, its shadow and its reflection can reach.
+        alpha: within that box.
+        ground: the row of the box on which each column stands. It lies below a figure that jumps.
         height: from the figure's highest row to its lowest.
     """
 
+    box: tuple[slice, slice]
     alpha: np.ndarray
     ground: np.ndarray
     height: float
@@ -45,7 +48,7 @@ class StandingFigure:
         """Measure a figure at some height and width. Return None if no pixel of it is opaque at that size."""
         alpha = shrink(figure.alpha, (size[1], size[0]))
         solid, (rows, columns) = alpha > 0.5, size
-        if not solid.any():
+        if (tight := box_above(alpha, 0)) is None or not solid.any():
             return None
         ends = np.where(solid.any(0), rows - solid[::-1].argmax(0), 0)
         height = float(ends.max() - solid.any(1).argmax())
@@ -56,7 +59,10 @@ class StandingFigure:
         ground = cv2.blur(ground[None], (round(0.15 * height) | 1, 1))[0]
         jump = max(0.0, figure.foot * rows - ends.max())
         cut_off = 4 * max(0.0, solid[-2].sum() - _MAX_FOOT_WIDTH * height)
-        return cls(alpha, (ground + jump + cut_off).astype(np.float32), height)
+        margin, top = round(_MARGIN * (height + jump)) + 2, tight[0].start
+        box = np.s_[top:, max(0, tight[1].start - margin) : tight[1].stop + margin]
+        ground = ground[box[1]] + jump + cut_off - top
+        return cls(box, alpha[box], ground.astype(np.float32), height)
 
     def below(self, depth: float | np.ndarray = 0) -> np.ndarray:
         """Return each pixel's distance below the waterline, which lies ``depth`` figure heights above the ground."""
@@ -75,12 +81,11 @@ class StandingFigure:
 
 def dry_alpha(standing: Sequence[StandingFigure], depth: np.ndarray) -> np.ndarray:
     """Return the alpha of figures without their parts below ``depth``, which may differ from pixel to pixel."""
-    dry = (
-        each.alpha
-        * smoothstep(each.below(depth) / each.height, _WATERLINE_SOFTNESS, -_WATERLINE_SOFTNESS)
-        for each in standing
-    )
-    return reduce(cv2.max, dry, np.zeros_like(depth))
+    dry = np.zeros_like(depth)
+    for each in standing:
+        above = smoothstep(each.below(depth[each.box]) / each.height, _SOFTNESS, -_SOFTNESS)
+        dry[each.box] = cv2.max(dry[each.box], each.alpha * above)
+    return dry
 
 
 def shadows_of(
@@ -93,12 +98,9 @@ def shadows_of(
         cast = each.reflect(each.alpha, depth, _SHADOW_LENGTH, _SHADOW_SHEAR * below)
         contact = each.reflect(each.alpha, depth, 0.08, 0 * below)
         contact = cv2.max(contact, each.alpha * smoothstep(below, -0.04 * each.height, 0))
-        shade = cv2.max(shade, _CAST_SHADOW_OPACITY * blur(cast, 0.012 * each.height))
-        shade += (
-            (1 - shade)
-            * _CONTACT_SHADOW_OPACITY
-            * np.tanh(1.6 * blur(contact, 0.035 * each.height))
-        )
+        cast = cv2.max(shade[each.box], _CAST_SHADOW_OPACITY * blur(cast, 0.012 * each.height))
+        contact = _CONTACT_SHADOW_OPACITY * np.tanh(1.6 * blur(contact, 0.035 * each.height))
+        shade[each.box] = cast + (1 - cast) * contact
     return shade
 
 
@@ -106,15 +108,14 @@ def reflections_of(
     standing: Sequence[StandingFigure], filmed: np.ndarray, depth: float, waves: np.ndarray
 ) -> tuple[np.ndarray, np.ndarray]:
     """Return the colours and the alpha of the figures' reflections in water. ``waves`` from -1 to 1 break them up."""
-    image = np.zeros((*filmed.shape[:2], 4), np.float32)
+    colours, alpha = np.zeros_like(filmed), np.zeros_like(waves)
     for each in standing:
         distance = each.below(depth).clip(0) / each.height
-        aside = each.height * waves * (0.012 + 0.07 * distance)
-        reflection = each.reflect(
-            np.dstack([filmed, np.ones_like(waves)]) * each.alpha[..., None], depth, 0.9, aside
-        )
-        reflection = blur(
-            reflection * np.exp(-distance / _REFLECTION_FALLOFF)[..., None], 0.004 * each.height
-        )
-        image += reflection * (1 - image[..., 3:])
-    return image[..., :3] / (image[..., 3:] + 1e-4), image[..., 3]
+        aside = each.height * waves[each.box] * (0.012 + 0.07 * distance)
+        figure = cv2.merge([scale(filmed[each.box], each.alpha), each.alpha])
+        fade = cv2.merge([np.exp(-distance / _REFLECTION_FALLOFF)] * 4)
+        reflection = blur(each.reflect(figure, depth, 0.9, aside) * fade, 0.004 * each.height)
+        free = 1 - alpha[each.box]
+        colours[each.box] += scale(cv2.cvtColor(reflection, cv2.COLOR_RGBA2RGB), free)
+        alpha[each.box] += reflection[..., 3] * free
+    return scale(colours, 1 / (alpha + 1e-4)), alpha

@@ -17,7 +17,7 @@ from soundini.config.written import parse_bytes
 
 Method = Literal["auto", "soundini", "drawn", "blended-diffusion", "layered-atlases", "vqgan-clip"]
 BASELINES = ("blended-diffusion", "layered-atlases", "vqgan-clip")
-BASELINE_OF_SECTION = dict(zip(("blended", "atlases", "vqgan"), BASELINES, strict=True))
+BASELINE_OF_SECTION = dict[str, str](zip(("blended", "atlases", "vqgan"), BASELINES, strict=True))
 
 
 class DriftConfig(Section):
@@ -172,7 +172,7 @@ class EffectConfig(Section):
     @field_validator("settings")
     @classmethod
     def _read_size(cls, settings: dict[str, Any]) -> dict[str, Any]:
-        """Store the size as a number. The option ``--size`` and the key ``size`` of a batch give it as text."""
+        """Store the size as a number. The command line and batches give it as text."""
         with suppress(ValueError):  # the effect says what is wrong
             if isinstance(size := settings.get("size"), str):
                 return {**settings, "size": parse_number(size)}

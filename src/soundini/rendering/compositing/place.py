@@ -145,7 +145,7 @@ class Place:
             foreground: premultiplied RGBA of flames in front of the subject.
         """
         scene, (alpha, table) = self.at.scene, self._kept_alphas()
-        background = shrink((1 - alpha) * (1 - table), self.size[::-1]) ** 4 + 1e-6
+        background = shrink((1 - alpha) * (1 - table), plate.shape[1::-1]) ** 4 + 1e-6
         plate = self._with_motion_blur(plate) if self.staging.is_world else _defocused(plate)
         if cover < 1:
             sigma = 4 * _DEFOCUS_RADIUS * max(self.size)
@@ -193,7 +193,7 @@ class Place:
         subject = cv2.transform(subject, np.diag(gain)).clip(0, 1)
         if is_world:
             subject = _without_sunlight(subject, gain)
-        around = shrink(1 - alpha, self.size[::-1])
+        around = shrink(1 - alpha, plate.shape[1::-1])
         size = min(1, self.stance.height) if is_world else 1
         if foreground is not None:
             flames = plate + cv2.cvtColor(foreground, cv2.COLOR_RGBA2RGB)

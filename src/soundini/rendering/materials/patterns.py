@@ -32,8 +32,8 @@ def _interpolate(table: np.ndarray, positions: np.ndarray) -> np.ndarray:
     """Read a table at columns and rows, ``[2, H, W]``. Beyond the table, its border repeats."""
     values = np.empty((len(table), *positions.shape[1:]), np.float32)
     columns, rows = positions
-    for plane, result in zip(table, values, strict=True):
-        cv2.remap(plane, columns, rows, cv2.INTER_LINEAR, result, cv2.BORDER_REPLICATE)
+    for number, plane in enumerate(table):
+        cv2.remap(plane, columns, rows, cv2.INTER_LINEAR, values[number], cv2.BORDER_REPLICATE)
     return values
 
 

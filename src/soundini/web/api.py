@@ -1,10 +1,14 @@
-"""The HTTP API. Each route calls the service for the session of the request."""
+"""The routes of the HTTP API, apart from those of jobs. Each calls the service for the session of its request.
+
+Their docstrings are the API's reference, which ``openapi.json`` and ``docs/http-api.md`` show.
+"""
 
 import asyncio
 import struct
 from contextlib import nullcontext
 from functools import partial
-from typing import Annotated, Literal
+from importlib.util import find_spec
+from typing import Annotated, Any, Literal
 
 from fastapi import APIRouter, Query, Request, Response
 from fastapi.concurrency import run_in_threadpool
@@ -12,34 +16,38 @@ from fastapi.responses import FileResponse, StreamingResponse
 from starlette.exceptions import HTTPException
 from starlette.requests import ClientDisconnect
 
+from soundini.base.installed import is_installing
+from soundini.config.migration.records import migrate
 from soundini.config.presets import preset_names
+from soundini.errors import ConfigError, SoundiniError
 from soundini.models.ready import ready_materials, ready_names
 from soundini.rendering.drawing.catalog import EffectEntry
 from soundini.sound.hearing.pictures import table_pictures
-from soundini.web.draft_route import add_draft_route
+from soundini.web.downloads import ModelDownload
 from soundini.web.examples import example_names
 from soundini.web.form import EditForm
 from soundini.web.job_routes import add_job_routes
 from soundini.web.limits import Limits
-from soundini.web.model_routes import add_model_routes
 from soundini.web.replies import (
     Owner,
     file_reply,
-    film_reply,
-    picture_reply,
+    image_reply,
     problem_line,
     streamed_reply,
+    upload_reply,
 )
 from soundini.web.service import EditService
-from soundini.web.syntheses import LONGEST, MOST_HITS
+from soundini.web.synthetic_sounds import MAX_ONSETS, MAX_SECONDS, Synthesis, add_synthetic_sound
 from soundini.web.views import (
     BestStretch,
+    ClipView,
     ExampleView,
     FileKind,
     FileView,
     Heard,
     Marks,
     MatteChoice,
+    MigratedDraft,
     OverlayProgress,
     OverlayView,
     PassageView,
@@ -48,6 +56,7 @@ from soundini.web.views import (
     Price,
     Restored,
 )
+from soundini.web.ways import opening_silence
 
 PREFIX = "/api/v1"
 _FRAME = "/files/{file_id}/frames/{index}"
@@ -61,7 +70,8 @@ Problems = Annotated[
     bool,
     Query(description="End with an error that comes late, instead of breaking the connection."),
 ]
-_NO_FRAME = 2**32 - 1
+_ERROR_FRAME = 2**32 - 1
+"""The frame number under which a stream of frames sends an error."""
 
 
 def make_router(service: EditService) -> APIRouter:
@@ -69,13 +79,22 @@ def make_router(service: EditService) -> APIRouter:
     router = APIRouter(prefix=PREFIX)
     _add_file_routes(router, service)
     _add_effect_routes(router, service)
-    add_model_routes(router, service)
-    add_draft_route(router, service.models)
+    _add_model_routes(router, service)
     _add_object_routes(router, service)
     _add_example_routes(router, service)
-    _add_mask_and_sound_routes(router, service)
+    _add_analysis_routes(router, service)
+    _add_overlay_routes(router, service)
     _add_play_routes(router, service)
     add_job_routes(router, service)
+
+    @router.post("/drafts", tags=["settings"])
+    def migrate_draft(draft: dict[str, Any]) -> MigratedDraft:
+        """Bring a draft that the page stored to today's format. The server keeps nothing of it."""
+        try:
+            migrated, dropped = migrate("draft", draft, service.models)
+        except AttributeError, LookupError, TypeError, ValueError:
+            raise ConfigError("this is no draft of the page; start over") from None
+        return MigratedDraft(draft=migrated, dropped=dropped)
 
     @router.get("/presets", tags=["settings"])
     def presets() -> list[str]:
@@ -86,7 +105,7 @@ def make_router(service: EditService) -> APIRouter:
     def sound_classes() -> tuple[str, ...]:
         """List the effects that ``heard_as`` may name. Models that understand texts have none."""
         classes = service.sound_classes
-        service.queue.warm()  # the page asks for this after its first paint, so loading the models does not delay it
+        service.queue.preload()  # the page asks for this after its first paint, so loading the models does not delay it
         return classes
 
     @router.get("/effects", tags=["settings"])
@@ -102,10 +121,9 @@ def make_router(service: EditService) -> APIRouter:
     @router.get("/pictures", tags=["settings"])
     def pictures() -> list[PictureView]:
         """List the pictures of the table of sounds, which the paper's method can paint."""
-        each = table_pictures()
         return [
             PictureView(picture=x.phrase, word=x.word, classes=x.classes, effect=x.row.effect)
-            for x in each
+            for x in table_pictures()
         ]
 
     @router.get("/limits", tags=["settings"])
@@ -149,13 +167,13 @@ def _add_file_routes(router: APIRouter, service: EditService) -> None:
     def content(owner: Owner, file_id: str, view: bool = False) -> FileResponse:
         """Get a file back, or with ``?view=true`` a copy for any browser: WAV, or H.264 and AAC of up to 800 pixels."""
         if view:
-            return file_reply(service.playable(owner, file_id))
-        return file_reply(service.uploads.find(owner, file_id).path)
+            return upload_reply(service.playable(owner, file_id))
+        return upload_reply(service.uploads.find(owner, file_id).path)
 
     @router.get("/files/{file_id}/times", tags=["files"])
     def times(owner: Owner, file_id: str) -> tuple[float, ...]:
         """List the second at which each frame begins and the last one ends; nothing if they are evenly spaced."""
-        return service.frame_times(owner, file_id)
+        return service.uploads.frame_times(owner, file_id)
 
     @router.get(_FRAME + ".png", tags=["files"], response_class=Response)
     def frame(
@@ -165,7 +183,7 @@ def _add_file_routes(router: APIRouter, service: EditService) -> None:
         side: Annotated[int, Query(ge=16, le=8192, description="Most pixels of a side.")] = 8192,
     ) -> Response:
         """Get a frame of a video as a picture."""
-        return picture_reply(service.small_frame(owner, file_id, index, side))
+        return image_reply(service.frame(owner, file_id, index, side))
 
     @router.get(_FRAME + "/parts.png", tags=["files"], response_class=Response)
     def parts(owner: Owner, file_id: str, index: int) -> Response:
@@ -173,7 +191,7 @@ def _add_file_routes(router: APIRouter, service: EditService) -> None:
 
         Its values are 0 sky, 1 ground, 2 water, 3 plants, 4 building, 5 mountain, 6 person, 7 animal, 8 vehicle, 9 other.
         """
-        return picture_reply(service.parts(owner, file_id, index))
+        return image_reply(service.parts(owner, file_id, index))
 
     @router.get(_FRAME + "/thing.png", tags=["files"], response_class=Response)
     def thing(
@@ -187,7 +205,7 @@ def _add_file_routes(router: APIRouter, service: EditService) -> None:
         ] = False,
     ) -> Response:
         """Find the connected object at a point of a frame: a small grey picture, white inside."""
-        return picture_reply(service.object_mask(owner, file_id, index, x, y, smaller=smaller))
+        return image_reply(service.object_mask(owner, file_id, index, x, y, smaller=smaller))
 
     @router.get("/files/{file_id}/strip.jpg", tags=["files"], response_class=Response)
     def strip(
@@ -199,7 +217,7 @@ def _add_file_routes(router: APIRouter, service: EditService) -> None:
         end: Annotated[float | None, Query(gt=0, description="Seconds up to which.")] = None,
     ) -> Response:
         """Get small pictures along a video, side by side in one."""
-        return picture_reply(service.strip(owner, file_id, count, height, start, end), "JPEG")
+        return image_reply(service.strip(owner, file_id, count, height, start, end), "JPEG")
 
     @router.get("/files/{file_id}/form", tags=["files"])
     def restored(owner: Owner, file_id: str) -> Restored:
@@ -219,32 +237,75 @@ def _add_effect_routes(router: APIRouter, service: EditService) -> None:
         ] = None,
     ) -> Response:
         """Get a picture of an effect on a frame of a video, at up to 256 pixels."""
-        picture = service.effect_picture(owner, file_id, index, name, setting or ())
-        return picture_reply(picture, "JPEG")
+        thumbnail = service.effect_picture(owner, file_id, index, name, setting or ())
+        return image_reply(thumbnail, "JPEG")
 
     @router.get(_FRAME + "/materials/{name}.jpg", tags=["files"], response_class=Response)
     def material_picture(owner: Owner, file_id: str, index: int, name: str) -> Response:
         """Get a small picture of a ready material on a frame of a video."""
-        return picture_reply(service.material_picture(owner, file_id, index, name), "JPEG")
+        return image_reply(service.material_picture(owner, file_id, index, name), "JPEG")
 
     @router.post("/effects/{name}/sound", tags=["examples"])
     def effect_sound(
         owner: Owner,
         name: str,
         seconds: Annotated[
-            int, Query(ge=1, le=LONGEST, description="Its length; at most 10 without hits.")
+            int, Query(ge=1, le=MAX_SECONDS, description="Its length; at most 10 without hits.")
         ] = 10,
         hit: Annotated[
             list[float] | None,
-            Query(max_length=MOST_HITS, description="A second at which it hits."),
+            Query(max_length=MAX_ONSETS, description="A second at which it hits."),
         ] = None,
     ) -> FileView:
         """Add a synthetic sound that suits an effect to your files. For a plug-in, the sound is music."""
-        return service.effect_sound(owner, name, seconds, hit or ())
+        synthesis = Synthesis(effect=name, seconds=seconds, hits=tuple(hit or ()))
+        return add_synthetic_sound(service.uploads, owner, synthesis)
+
+
+def _add_model_routes(router: APIRouter, service: EditService) -> None:
+    def add_download_routes(path: str, download: ModelDownload, name: str) -> None:
+        start = f"Begin to download {name}. Nothing is downloaded unasked."
+
+        @router.post(f"{path}/download", status_code=202, tags=["settings"], description=start)
+        def start_download() -> ClipView:
+            download.start()
+            return download.view()
+
+        @router.delete(f"{path}/download", status_code=204, tags=["settings"])
+        def stop_download() -> None:
+            """Stop that download."""
+            download.cancel()
+
+    @router.get("/clip", tags=["settings"])
+    def clip() -> ClipView:
+        """Say whether CLIP is installed, which a description needs. Without torch, this is an error that says what to install."""
+        return service.clip.view()
+
+    add_download_routes("/clip", service.clip, "CLIP")
+
+    @router.get("/sam", tags=["settings"])
+    def sam() -> ClipView:
+        """Say whether SAM is installed, which follows objects exactly, and load it if so."""
+        service.load_object_network()
+        return service.sam.view()
+
+    add_download_routes("/sam", service.sam, "SAM")
+
+    @router.get("/generates", tags=["settings"])
+    def generates() -> bool:
+        """Say whether this installation has the packages for the paper's method."""
+        return is_installing() or all(map(find_spec, ("torch", "open_clip")))
+
+    @router.get("/recommended", tags=["settings"])
+    def recommended() -> ClipView:
+        """Say whether all models of the paper's method are installed: CLIP, SAM and DINOv2."""
+        return service.recommended.view()
+
+    add_download_routes("/recommended", service.recommended, "those of them that are missing")
 
 
 def _add_object_routes(router: APIRouter, service: EditService) -> None:
-    turn = asyncio.Lock()
+    one_fine_outline = asyncio.Lock()
 
     @router.post("/picks", tags=["looking first"])
     def pick(owner: Owner, form: EditForm) -> PickView:
@@ -254,7 +315,7 @@ def _add_object_routes(router: APIRouter, service: EditService) -> None:
     @router.post("/parts", tags=["looking first"], response_class=Response)
     def surfaces(owner: Owner, form: EditForm) -> Response:
         """Show the scene parts of frame ``at`` as an export with a named region would find them, numbered as in ``parts.png``."""
-        return picture_reply(service.named_parts(owner, form))
+        return image_reply(service.named_parts(owner, form))
 
     @router.post("/outlines", tags=["looking first"], response_class=Response)
     async def outline(
@@ -264,11 +325,11 @@ def _add_object_routes(router: APIRouter, service: EditService) -> None:
 
         An ``object`` needs no sound. Its outline is available at once in marked frames, and in other frames after tracking.
         """
-        # Fine ones take seconds each, and are not made for somebody who has left while waiting.
-        async with turn if fine else nullcontext():
+        # Fine outlines take seconds each, and are not made for somebody who has left while waiting.
+        async with one_fine_outline if fine else nullcontext():
             if await request.is_disconnected():
                 return Response(status_code=204)
-            return picture_reply(await run_in_threadpool(service.outline, owner, form, fine=fine))
+            return image_reply(await run_in_threadpool(service.outline, owner, form, fine=fine))
 
     @router.post("/followings", tags=["looking first"], response_class=StreamingResponse)
     async def follow(request: Request, owner: Owner, form: EditForm) -> StreamingResponse:
@@ -280,7 +341,7 @@ def _add_object_routes(router: APIRouter, service: EditService) -> None:
         """
         return await streamed_reply(
             service.follow(owner, form),
-            lambda known: f"{known.model_dump_json()}\n".encode(),
+            lambda progress: f"{progress.model_dump_json()}\n".encode(),
             "application/x-ndjson",
             partial(problem_line, request.scope),
         )
@@ -295,21 +356,21 @@ def _add_example_routes(router: APIRouter, service: EditService) -> None:
     @router.post("/examples/{name}", tags=["examples"])
     def example(owner: Owner, name: str) -> EditForm:
         """Add the files of an example to your own, and return the form that edits them."""
-        return service.examples.bring(owner, name)
+        return service.examples.add_to(owner, name)
 
     @router.get("/examples/{name}/picture.jpg", tags=["examples"], response_class=FileResponse)
     def example_picture(name: str) -> FileResponse:
         """Show what the edit of an example looks like."""
-        return film_reply(service.examples.drawn(name, "jpg")[0])
+        return file_reply(service.examples.render(name, "jpg")[0])
 
     @router.get("/examples/{name}/{film}.mp4", tags=["examples"], response_class=FileResponse)
     def example_film(name: str, film: Literal["edit", "source"]) -> FileResponse:
         """Play the edit of an example, or its source."""
-        edited, source = service.examples.drawn(name, "mp4")
+        edited, source = service.examples.render(name, "mp4")
         return file_reply(edited if film == "edit" else source)
 
 
-def _add_mask_and_sound_routes(router: APIRouter, service: EditService) -> None:
+def _add_analysis_routes(router: APIRouter, service: EditService) -> None:
     @router.post("/heard", tags=["looking first"])
     def heard(
         owner: Owner,
@@ -331,7 +392,7 @@ def _add_mask_and_sound_routes(router: APIRouter, service: EditService) -> None:
     @router.post("/silence", tags=["looking first"])
     def silence(owner: Owner, form: EditForm) -> float:
         """Return the seconds of silence that a job would skip at the start of the form's first sound."""
-        return service.silence(owner, form)
+        return opening_silence(service.resolve(owner, form))
 
     @router.post("/plan", tags=["looking first"])
     def plan(owner: Owner, form: EditForm, draft: Draft = False) -> list[PassageView]:
@@ -355,32 +416,33 @@ def _add_mask_and_sound_routes(router: APIRouter, service: EditService) -> None:
         """
         return service.regions(owner, form)
 
+
+def _add_overlay_routes(router: APIRouter, service: EditService) -> None:
     @router.post("/overlays", tags=["looking first"])
     def draw(owner: Owner, form: EditForm) -> OverlayView:
         """Draw the mask over the part that a form names."""
-        name = service.mask_overlay(owner, form).stem
+        name = service.overlays.draw(service.resolve(owner, form)).stem
         return OverlayView(name=name, url=f"{PREFIX}/overlays/{name}.mp4")
 
     @router.get("/overlays/progress", tags=["looking first"])
     def progress(owner: Owner) -> OverlayProgress:
         """Return the progress of the overlay that is being drawn."""
-        return service.overlay_state(owner).progress
+        return service.overlays.state(owner).progress
 
     @router.get("/overlays/progress/{index}.jpg", tags=["looking first"], response_class=Response)
     def drawn(owner: Owner, index: int) -> Response:
         """Return a finished frame of the overlay, by its number in the video. The status is 204 if it is not drawn yet."""
-        picture = service.overlay_state(owner).picture(index)
-        return Response(status_code=204) if picture is None else picture_reply(picture, "JPEG")
+        return image_reply(service.overlays.state(owner).jpeg(index), "JPEG")
 
     @router.delete("/overlays/progress", status_code=204, tags=["looking first"])
     def stop(owner: Owner) -> None:
         """Stop drawing the overlay. The request that asked for it ends with an error."""
-        service.overlay_state(owner).stopped = True
+        service.overlays.state(owner).stopped = True
 
     @router.get("/overlays/{name}.mp4", tags=["looking first"], response_class=FileResponse)
     def overlay(owner: Owner, name: str) -> FileResponse:
         """Play an overlay."""
-        return film_reply(service.overlay(owner, name))
+        return file_reply(service.overlays.find(owner, name))
 
 
 def _add_play_routes(router: APIRouter, service: EditService) -> None:
@@ -410,13 +472,14 @@ def _add_play_routes(router: APIRouter, service: EditService) -> None:
         def packed(number: int, content: bytes) -> bytes:
             return struct.pack(">II", number, len(content)) + content
 
+        def packed_error(error: SoundiniError) -> bytes:
+            return packed(_ERROR_FRAME, problem_line(request.scope, error))
+
         return await streamed_reply(
             service.play(owner, form, side, step, draft=draft, job=job, fine=fine),
             lambda frame: packed(*frame),
             "application/octet-stream",
-            (lambda error: packed(_NO_FRAME, problem_line(request.scope, error)))
-            if problems
-            else None,
+            packed_error if problems else None,
         )
 
     @router.post("/readings", tags=["looking first"], response_class=StreamingResponse)

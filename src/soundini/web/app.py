@@ -1,4 +1,4 @@
-"""The server as an ASGI application, and the functions that run it."""
+"""The server as an ASGI application, which serves the API and the page, and the functions by which ``soundini web`` runs it."""
 
 import gzip
 import hashlib
@@ -10,6 +10,7 @@ import webbrowser
 from collections.abc import Callable, Collection
 from functools import cache, partial
 from importlib import resources
+from pathlib import PurePath
 from threading import Thread
 
 import uvicorn
@@ -22,8 +23,8 @@ from soundini import __version__
 from soundini.config.section import wrong
 from soundini.errors import ConfigError, Message, SoundiniError
 from soundini.web.api import PREFIX, make_router
+from soundini.web.errors import BusyError, MissingError, TooLargeError, field_of
 from soundini.web.guard import Credentials, Guard, Sessions
-from soundini.web.limits import BusyError, MissingError, TooLargeError, field_of
 from soundini.web.replies import LANGUAGES, choose_language, problem_reply
 from soundini.web.service import EditService
 from soundini.web.translation import page_texts
@@ -57,7 +58,6 @@ def make_app(
         credentials: name and password to ask for; None lets everybody in.
         hosts: names that the server is known by, in addition to its addresses and ``localhost``.
     """
-    sessions = Sessions(service.folder)
     app = FastAPI(
         title="soundini",
         version=__version__,
@@ -67,15 +67,14 @@ def make_app(
         redoc_url=None,
     )
     app.include_router(make_router(service))
-    app.add_exception_handler(SoundiniError, _answer_error)
-    app.add_exception_handler(RequestValidationError, _answer_invalid)
-    app.add_exception_handler(Exception, _answer_defect)
-    app.include_router(make_page_router())
-    return Guard(app, sessions, service.limits, credentials, hosts)
+    app.include_router(_page_router())
+    app.exception_handler(SoundiniError)(_answer_error)
+    app.exception_handler(RequestValidationError)(_answer_invalid)
+    app.exception_handler(Exception)(_answer_defect)
+    return Guard(app, Sessions(service.folder), service.limits, credentials, hosts)
 
 
-def _answer_error(request: Request, error: Exception) -> Response:
-    assert isinstance(error, SoundiniError)
+def _answer_error(request: Request, error: SoundiniError) -> Response:
     status = next((code for kind, code in _STATUS.items() if isinstance(error, kind)), 400)
     return problem_reply(request.scope, error.message, status, field_of(error))
 
@@ -86,9 +85,8 @@ def _answer_defect(request: Request, error: Exception) -> Response:
     return problem_reply(request.scope, defect, 500)
 
 
-def _answer_invalid(request: Request, error: Exception) -> Response:
+def _answer_invalid(request: Request, error: RequestValidationError) -> Response:
     """List in one line which fields are wrong."""
-    assert isinstance(error, RequestValidationError)
     parts = []
     for item in error.errors():
         where = ".".join(str(part) for part in item["loc"][1:])
@@ -102,8 +100,7 @@ def _answer_invalid(request: Request, error: Exception) -> Response:
     return problem_reply(request.scope, problems, 422, field)
 
 
-def make_page_router() -> APIRouter:
-    """Return the routes of the page, which itself uses the HTTP API."""
+def _page_router() -> APIRouter:
     router = APIRouter(include_in_schema=False)
 
     @router.get("/")
@@ -122,11 +119,10 @@ def make_page_router() -> APIRouter:
         if content is None:
             raise MissingError("there is no such file; reload the page")
         caching = _CACHE_FOR_EVER if version == _version() else _REVALIDATE
-        suffix = name[name.rindex(".") :]
         headers = {**caching, "vary": "accept-encoding"}
         if "gzip" in request.headers.get("accept-encoding", ""):
             content, headers["content-encoding"] = _compressed(name), "gzip"
-        return Response(content, media_type=_TYPES[suffix], headers=headers)
+        return Response(content, media_type=_TYPES[PurePath(name).suffix], headers=headers)
 
     def page(language: str) -> Response:
         return Response(_page(language), media_type="text/html", headers=_REVALIDATE)
@@ -188,23 +184,19 @@ def listen(host: str, port: int | None) -> socket.socket:
             last=_LAST_PORT,
         )
     try:
-        return _open_socket(host, PORT if port is None else port)
+        asked = PORT if port is None else port
+        found = socket.getaddrinfo(host, asked, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE)
+        family, *_, address = found[0]
+        return socket.create_server(address, family=family, backlog=_BACKLOG)
     except OSError as error:
         if port is None:
             return listen(host, 0)
-        words = (error.strerror or str(error)).partition(" (while ")[0]
         raise ConfigError(
             "cannot listen on {host}, port {port} ({why}); choose another with --host or --port",
             host=host,
             port=port,
-            why=words,
+            why=(error.strerror or str(error)).partition(" (while ")[0],
         ) from None
-
-
-def _open_socket(host: str, port: int) -> socket.socket:
-    found = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE)
-    family, *_, address = found[0]
-    return socket.create_server(address, family=family, backlog=_BACKLOG)
 
 
 def address_of(listener: socket.socket) -> str:

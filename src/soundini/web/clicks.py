@@ -1,6 +1,7 @@
-"""Turn a click into the mark of the object that it means.
+"""Turn a click on a frame into a mark: the point or box, as written for ``--object``, that selects the clicked object.
 
-A point can name too much, such as a cup with an arm: without the network, or where that is unsure.
+A point alone can select too much, such as a cup together with the arm that holds it. That happens without SAM, or where SAM is
+unsure. The mark is then a box around the piece under the click.
 """
 
 from collections.abc import Callable
@@ -12,89 +13,96 @@ from soundini.base.boxes import Box, bounds
 from soundini.scene.masks.objects import Mark
 
 Segmenter = Callable[[str], tuple[np.ndarray, np.ndarray]]
-"""Returns the frame of some marks, ``uint8 [H, W, 3]``, and what they name in it, ``bool [H, W]``."""
+"""Takes marks, and returns their frame, ``uint8 [H, W, 3]``, and the mask that they select in it, ``bool [H, W]``."""
 
-_WHOLE = 0.9
-"""Fraction of a mask that the clicked piece must cover to count as all of it."""
-_ALIKE = 0.7
-_CLEARLY = 0.05
-"""Likeness from which two objects may be one, and by which a second guess has to be better than the first."""
-_REACH = 0.02
+_MIN_WHOLE_SHARE = 0.9
+"""Share of a mask that the clicked piece must cover to count as all of it."""
+_MIN_SIMILARITY = 0.7
+"""Similarity of colours from which two masks may show the same object."""
+_SIMILARITY_MARGIN = 0.05
+"""Margin by which a second guess has to be better than the first."""
+_CLICK_TOLERANCE = 0.02
 """Distance by which a click may miss its object, as a share of the frame's longer side."""
-_DISTINCT, _SMALLEST = 50.0, 16
-"""Least distance in RGB of a small thing from its surroundings, and its least area in pixels."""
+_MIN_SPECK_CONTRAST = 50.0
+"""Least distance in RGB of a very small object from its surroundings."""
+_MIN_SPECK_PIXELS = 16
 
 
 def mark_for(click: Mark, first: Mark | None, segment: Segmenter) -> str | None:
-    """Return a mark whose outline is at a click, or None if there is none.
+    """Return a mark that selects the object at a click, or None if there is no object.
 
     Args:
-        first: the mark that named the object, if the click corrects it in another frame. The answer is then a box, because a
-            point would add to what is followed.
+        first: the mark that chose the object, if the click corrects it in another frame. The answer is then a box, because a
+            point would add to the tracked object instead of replacing it.
     """
-    picture, mask = segment(click.text)
-    if click.width:
+    frame, mask = segment(click.text)
+    if click.width:  # a box was dragged
         return click.text if mask.any() else None
     piece = _piece_at(click, mask)
-    if not piece.any() and (speck := _speck_at(click, picture)):
-        mark = _written(speck, click, mask)
+    if not piece.any() and (speck := _speck_at(click, frame)):
+        mark = _box_mark(speck, click, mask)
         return mark if segment(mark)[1].any() else None
-    if first is None and piece.sum() > _WHOLE * mask.sum():
+    if first is None and piece.sum() > _MIN_WHOLE_SHARE * mask.sum():
         return click.text
     if first is not None:
-        before, known = segment(first.text)
-        colours = _colours(before, known)
-        to_beat = max(_ALIKE, float(colours @ _colours(picture, piece)) + _CLEARLY)
-        if to_beat < 1 and (size := bounds(known)):
+        # Try a box of the object's original size too, and take it if its colours match better.
+        first_frame, first_mask = segment(first.text)
+        colours = _histogram(first_frame, first_mask)
+        to_beat = max(
+            _MIN_SIMILARITY, float(colours @ _histogram(frame, piece)) + _SIMILARITY_MARGIN
+        )
+        if to_beat < 1 and (size := bounds(first_mask)):
             x, y = _pixel(click, mask)
             around = Box(x - size.width // 2, y - size.height // 2, size.width, size.height)
-            other = _piece_at(click, segment(f"{_written(around, click, mask)};{click.text}")[1])
-            if colours @ _colours(picture, other) > to_beat:
+            other = _piece_at(click, segment(f"{_box_mark(around, click, mask)};{click.text}")[1])
+            if colours @ _histogram(frame, other) > to_beat:
                 piece = other
     if (box := bounds(piece)) is None:
         return None
-    mark = _written(box, click, mask)
+    mark = _box_mark(box, click, mask)
     return mark if _piece_at(click, segment(mark)[1]).any() else None
 
 
-def _pixel(click: Mark, mask: np.ndarray) -> tuple[int, int]:
-    return round(click.point.x * mask.shape[1]), round(click.point.y * mask.shape[0])
+def _pixel(click: Mark, image: np.ndarray) -> tuple[int, int]:
+    return round(click.point.x * image.shape[1]), round(click.point.y * image.shape[0])
 
 
 def _piece_at(click: Mark, mask: np.ndarray) -> np.ndarray:
+    """Return the connected component of a mask that is nearest to a click, or an empty mask if none is near."""
     x, y = _pixel(click, mask)
     rows, columns = np.nonzero(mask)
     distances = np.hypot(columns - x, rows - y)
-    if distances.min(initial=np.inf) > _REACH * max(mask.shape):
+    if distances.min(initial=np.inf) > _CLICK_TOLERANCE * max(mask.shape):
         return np.zeros_like(mask)
     _, labels = cv2.connectedComponents(mask.astype(np.uint8))
     return labels == labels[mask][distances.argmin()]
 
 
-def _speck_at(click: Mark, picture: np.ndarray) -> Box | None:
-    """Find a thing at a click by its colour. The network takes a small one for a part of the ground, but follows its box."""
-    (x, y), reach = _pixel(click, picture), round(2 * _REACH * max(picture.shape))
-    left, top = max(0, x - reach), max(0, y - reach)
-    near = picture[top : y + reach + 1, left : x + reach + 1].astype(np.float32)
-    if min(near.shape[:2]) <= reach:
+def _speck_at(click: Mark, frame: np.ndarray) -> Box | None:
+    """Find a very small object at a click by its colour. SAM takes a point on one for the ground, but tracks its box."""
+    (x, y), radius = _pixel(click, frame), round(2 * _CLICK_TOLERANCE * max(frame.shape))
+    left, top = max(0, x - radius), max(0, y - radius)
+    patch = frame[top : y + radius + 1, left : x + radius + 1].astype(np.float32)
+    if min(patch.shape[:2]) <= radius:
         return None
-    is_rim = np.pad(np.zeros(np.subtract(near.shape[:2], 2), bool), 1, constant_values=True)
-    distances = np.linalg.norm(near - np.median(near[is_rim], 0), axis=2)
-    least = max(_DISTINCT, 2 * np.quantile(distances[is_rim], 0.9))
-    labels = cv2.connectedComponents((distances > least).view(np.uint8))[1]
+    is_rim = np.pad(np.zeros(np.subtract(patch.shape[:2], 2), bool), 1, constant_values=True)
+    contrast = np.linalg.norm(patch - np.median(patch[is_rim], 0), axis=2)
+    threshold = max(_MIN_SPECK_CONTRAST, 2 * np.quantile(contrast[is_rim], 0.9))
+    labels = cv2.connectedComponents((contrast > threshold).view(np.uint8))[1]
     speck = labels == labels[y - top, x - left]
-    if speck[is_rim].any() or speck.sum() < _SMALLEST or (box := bounds(speck)) is None:
+    if speck[is_rim].any() or speck.sum() < _MIN_SPECK_PIXELS or (box := bounds(speck)) is None:
         return None
     return Box(left + box.x - 1, top + box.y - 1, box.width + 2, box.height + 2)
 
 
-def _colours(picture: np.ndarray, mask: np.ndarray) -> np.ndarray:
-    """Return the root of a histogram, so that the product of two is their likeness, 0 to 1."""
-    counts = np.bincount((picture[mask] // 64) @ np.array([16, 4, 1]), minlength=64)
+def _histogram(frame: np.ndarray, mask: np.ndarray) -> np.ndarray:
+    """Return the square root of a colour histogram. The dot product of two is their Bhattacharyya coefficient, 0 to 1."""
+    counts = np.bincount((frame[mask] // 64) @ np.array([16, 4, 1]), minlength=64)
     return np.sqrt(counts / max(1, counts.sum()))
 
 
-def _written(box: Box, click: Mark, mask: np.ndarray) -> str:
+def _box_mark(box: Box, click: Mark, mask: np.ndarray) -> str:
+    """Write a box in pixels of a mask as a mark in the click's frame."""
     corners = np.divide([[box.x, box.y], [box.right, box.bottom]], mask.shape[::-1])
     near, far = corners.clip(0, 1)
     return ",".join(f"{share:.4f}" for share in (*near, *(far - near))) + f"@{click.point.moment}"

@@ -1,9 +1,11 @@
-"""Tell whether a model is installed here, and download it when a visitor says so."""
+"""Tell whether the models of the paper's method are installed, and download them when a visitor asks for it.
+
+``make web`` starts the server while torch is still being installed, so whatever imports torch has to check that first.
+"""
 
 import logging
 import threading
 from contextlib import closing
-from importlib.util import find_spec
 from urllib.parse import urlsplit
 
 from soundini.base.installed import is_installing
@@ -21,14 +23,8 @@ _LOG = logging.getLogger("soundini.web")
 
 def refuse_while_installing(request: EditRequest) -> None:
     """Refuse an edit that would import torch before all of it is there."""
-    if (
-        is_installing()
-        and request.models != READY_PACK
-        and any(
-            is_sampled(recipe, request.models) or recipe.guidance.words
-            for recipe in request.recipes
-        )
-    ):
+    needs_torch = (is_sampled(x, request.models) or x.guidance.words for x in request.recipes)
+    if is_installing() and request.models != READY_PACK and any(needs_torch):
         raise _still_installing()
 
 
@@ -45,21 +41,17 @@ def _still_installing() -> ModelError:
     )
 
 
-def can_generate() -> bool:
-    """Return whether the packages for the paper's method are installed, or soon will be. They are not imported."""
-    return is_installing() or all(map(find_spec, ("torch", "open_clip")))
-
-
 def _bytes_of(entries: list[Entry]) -> int:
     return sum(entry.expected_bytes for entry in entries)
 
 
-class SharedModel:
-    """A model on this machine. All visitors share it, and its download.
+class ModelDownload:
+    """The state and the download of a model, which all visitors share.
 
-    Every method raises a :class:`~soundini.errors.ModelError` in the light installation.
+    Asking for either raises a :class:`~soundini.errors.ModelError` if torch is not installed.
 
     Args:
+        name: as for ``soundini weights fetch``.
         loading: held while torch is imported.
     """
 
@@ -70,13 +62,13 @@ class SharedModel:
         self._starting = threading.Lock()
         self._thread = threading.Thread()
         self._stop = threading.Event()
-        self._coming: list[Entry] = []
+        self._downloading: list[Entry] = []
         self._share = 0.0
         self._has_failed = False
 
     def view(self) -> ClipView:
         state = self._state()
-        entries = self._coming if state == "downloading" else self._missing()
+        entries = self._downloading if state == "downloading" else self._missing()
         return ClipView(
             state=state,
             bytes=_bytes_of(entries),
@@ -85,7 +77,10 @@ class SharedModel:
             licence=", ".join(dict.fromkeys(entry.licence for entry in entries)),
         )
 
-    def download(self) -> None:
+    def is_ready(self) -> bool:
+        return self._state() == "ready"
+
+    def start(self) -> None:
         """Begin the download, unless the model is there or on its way."""
         with self._starting:
             state = self._state()
@@ -93,12 +88,11 @@ class SharedModel:
                 raise ModelError("this server downloads no models; ask its owner to install them")
             if state in ("missing", "failed"):
                 self._stop.clear()
-                self._coming, self._has_failed = self._missing(), False
+                self._downloading, self._has_failed = self._missing(), False
                 self._thread = threading.Thread(target=self._fetch, name="download", daemon=True)
                 self._thread.start()
 
     def cancel(self) -> None:
-        """Stop the download soon."""
         self._stop.set()
 
     def _missing(self) -> list[Entry]:
@@ -136,14 +130,16 @@ class SharedModel:
                 for event in events:
                     if isinstance(event, Arrived):
                         shares[event.file] = event.have / event.total
-                        each = zip(shares.values(), self._coming, strict=False)
-                        self._share = sum(
-                            x * entry.expected_bytes for x, entry in each
-                        ) / _bytes_of(self._coming)
+                        files = zip(shares.values(), self._downloading, strict=False)
+                        arrived = sum(share * entry.expected_bytes for share, entry in files)
+                        self._share = arrived / _bytes_of(self._downloading)
                     elif isinstance(event, AddressFailed):
                         _LOG.warning("%s: %s", event.url, event.reason)
                     if self._stop.is_set():
                         return
-        except (SoundiniError, OSError) as error:  # it names folders and proxies of the server
+        except (
+            SoundiniError,
+            OSError,
+        ) as error:  # only logged, since it names the server's folders
             _LOG.error("%s", error)
             self._has_failed = True

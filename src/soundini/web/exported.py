@@ -1,19 +1,32 @@
-"""Make the recipe that leaves the server with a result. It repeats the edit, and tells nothing else."""
+"""Prepare the recipe that a visitor downloads, as a file or inside an MP4, and read it from such a file again.
+
+An exported recipe repeats the edit on any machine, so it carries its masks. It reveals nothing about the server's folders.
+"""
 
 import base64
 import hashlib
+import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
+from itertools import islice
 from pathlib import Path
 from typing import Any
+from uuid import UUID
 
-from soundini.base.settings_files import read_json
+from soundini.base.settings_files import MAX_JSON, read_json
 from soundini.editing.request.edit import MaskRequest
 from soundini.editing.request.paths import resolve_named
+from soundini.media.containers import boxes, read_at
 from soundini.scene.masks.masks import read_mask_image
 from soundini.scene.masks.pictures import mask_png, picture_size
 
+_BOX_TYPE = b"uuid" + UUID("5b3f9c0e-6a41-4d0c-9f7e-2c8a51d0e6b4").bytes
+"""Type of the MP4 box that contains a recipe. ISO/IEC 14496-12 reserves ``uuid`` for such extensions."""
+_MAX_BOXES = 1000
+
 
 def exported_recipe(path: Path) -> dict[str, Any]:
-    """Return a record with its masks in it, and without the server's folders of models."""
+    """Read a recipe, add its masks to it, and cut the server's folders from the names of its models."""
     content: dict[str, Any] = read_json(path)
     request, masks = content["request"], {}
     has_labels = bool(request["recipe"]["region"].get("label"))
@@ -31,6 +44,46 @@ def exported_recipe(path: Path) -> dict[str, Any]:
 
 
 def _bare_mask(file: Path) -> bytes:
-    """Return only what a mask marks. One that was cut out of a photograph holds its pixels and its GPS position."""
+    """Encode a mask anew. A file that was cut out of a photograph would still hold its pixels and its GPS position."""
     width, height = picture_size(file)
     return mask_png(read_mask_image(file, (height, width)))
+
+
+def recipe_box(recipe: str) -> bytes:
+    """Return a recipe as a box for the end of an MP4, or no bytes if it is too long to be read again."""
+    content = _BOX_TYPE + recipe.encode()
+    size = 4 + len(content)
+    return b"" if len(content) > MAX_JSON else size.to_bytes(4, "big") + content
+
+
+def recipe_inside(path: Path) -> bytes | None:
+    """Read the recipe in an MP4, or return None if there is none."""
+    end = path.stat().st_size
+    with path.open("rb") as file:
+        for _, offset, size in islice(boxes(path), _MAX_BOXES):
+            if offset + size > end:
+                return None
+            file.seek(offset + 4)
+            if file.read(len(_BOX_TYPE)) == _BOX_TYPE and size - 4 - len(_BOX_TYPE) <= MAX_JSON:
+                return file.read(size - 4 - len(_BOX_TYPE))
+    return None
+
+
+@contextmanager
+def recipe_file(path: Path) -> Iterator[Path | None]:
+    """Yield a JSON file with the recipe, from a JSON file or an MP4, or None if the MP4 has none."""
+    if is_json(path):
+        yield path
+        return
+    inside = recipe_inside(path)
+    if inside is None:
+        yield None
+        return
+    with tempfile.TemporaryDirectory() as folder:
+        copy = Path(folder) / path.name
+        copy.write_bytes(inside)
+        yield copy
+
+
+def is_json(path: Path) -> bool:
+    return read_at(path, 0, 64).lstrip().startswith(b"{")

@@ -1,6 +1,11 @@
-"""The form of an edit, which the page sends to ``POST /api/v1/jobs``, and the settings that it asks for."""
+"""The form: the JSON by which the page or a program asks for an edit. This module also turns a form into a recipe.
 
-from collections.abc import Container
+A form names files by the ids of their uploads. It holds the fields of its first sound itself, and those of further sounds in
+``also``. A sound with a ``description`` gets a material, or with ``generate`` the paper's method. Any other gets a drawn effect.
+The docstrings of the fields are the API's reference.
+"""
+
+from collections.abc import Container, Mapping, Sequence
 from typing import Annotated, Any, Literal
 
 from pydantic import AfterValidator, Field, model_validator
@@ -8,16 +13,17 @@ from pydantic import AfterValidator, Field, model_validator
 from soundini.config.presets import parse_assignments, preset_of
 from soundini.config.recipe import Method, Recipe
 from soundini.config.section import Section, with_values
-from soundini.editing.request.edit import OWN_METHODS, is_sampled, preset_for
+from soundini.editing.request.edit import OWN_METHODS, EditRequest, is_sampled, preset_for
 from soundini.editing.request.paths import is_mask_file
 from soundini.editing.request.starting import PLAIN_PRESETS
 from soundini.errors import ConfigError, Message
 from soundini.models.ready import READY_PACK
 from soundini.models.store import LIGHT_PACK, SMALL_PACK
-from soundini.web.limits import Limits, about
+from soundini.web.errors import blaming
+from soundini.web.limits import Limits
 
 FileId = Annotated[str, Field(pattern=r"^[0-9a-f]{32}$")]
-Place = Annotated[float, Field(ge=-1, le=1)]
+_FrameShare = Annotated[float, Field(ge=-1, le=1)]
 Scope = Literal["frame", "eight", "all"]
 READY = "ready"
 """The ``material`` of a form whose description names a ready one."""
@@ -37,8 +43,9 @@ FIELD_SETTINGS = {
     "during": "sound.during",
 }
 """Fields of a form that are settings of a recipe; one that is None, empty or ``auto`` leaves the preset's value."""
-_OF_ONE_SOUND = ("sound.", "effect.name", "effect.place", "effect.settings")
-Bound = Annotated[str, Field(pattern=r"^[0-9]{1,9}(\.[0-9]{1,9}s|s)?$")]
+_PER_SOUND_SETTINGS = ("sound.", "effect.name", "effect.place", "effect.settings")
+"""Settings that further sounds do not inherit from the first."""
+_Moment = Annotated[str, Field(pattern=r"^[0-9]{1,9}(\.[0-9]{1,9}s|s)?$")]
 
 
 class PaintedMask(Section):
@@ -50,7 +57,7 @@ class PaintedMask(Section):
     """A picture of the video's size; what is white, or covered by its alpha, is edited."""
 
 
-def _no_path(item: str | PaintedMask) -> str | PaintedMask:
+def _refuse_path(item: str | PaintedMask) -> str | PaintedMask:
     if isinstance(item, str) and is_mask_file(item):
         raise ValueError(Message("a path names no file here; upload the mask, and give its id"))
     return item
@@ -58,8 +65,8 @@ def _no_path(item: str | PaintedMask) -> str | PaintedMask:
 
 _Settings = Annotated[tuple[Annotated[str, Field(max_length=1000)], ...], Field(max_length=200)]
 _Named = Annotated[str, Field(min_length=1, max_length=2000)]
-_Repair = Annotated[_Named | PaintedMask, AfterValidator(_no_path)]
-Repairs = Annotated[tuple[_Repair, ...], Field(max_length=50)]
+_Correction = Annotated[_Named | PaintedMask, AfterValidator(_refuse_path)]
+_Corrections = Annotated[tuple[_Correction, ...], Field(max_length=50)]
 
 
 class FurtherSound(Section):
@@ -76,9 +83,9 @@ class FurtherSound(Section):
     """Edit everything. If frames are sampled, the subject stays, and all else becomes the sound's world."""
     object: str | None = Field(default=None, max_length=2000)
     """An object that is followed, as for ``--object``: ``0.4,0.6@48``, several joined by semicolons, or ``subject``."""
-    add: Repairs = ()
+    add: _Corrections = ()
     """What joins the region through its shot: an ``object``, parts of the scene, or a mask that is carried from its frame."""
-    keep: Repairs = ()
+    keep: _Corrections = ()
     """What stays as it is through its shot, as for ``--keep``; written like ``add``."""
     track: bool | None = None
     """Carry the mask along the optical flow; by default where there are several keyframes."""
@@ -116,9 +123,9 @@ class EditForm(FurtherSound):
 
     video: FileId | Literal[""] = ""
     """The uploaded video; required when the edit is submitted."""
-    box: tuple[Place, Place, Place, Place] | None = None
+    box: tuple[_FrameShare, _FrameShare, _FrameShare, _FrameShare] | None = None
     """Left, top, width and height, as shares of the frame."""
-    ellipse: tuple[Place, Place, Place, Place] | None = None
+    ellipse: tuple[_FrameShare, _FrameShare, _FrameShare, _FrameShare] | None = None
     """Centre x and y, radius across and down, as shares of the frame."""
     dilate: float = Field(default=0, ge=-512, le=512)
     """Pixels by which the mask grows, or shrinks where negative."""
@@ -133,9 +140,9 @@ class EditForm(FurtherSound):
     film: FileId | Literal["", "example"] = ""
     """A finished job of this video, or ``example`` for the example of diffusion. Its frames are taken, and only the part and the
     sound are made anew."""
-    start: Bound | None = None
+    start: _Moment | None = None
     """First frame (``48``) or time (``2.0s``) of the part to edit."""
-    end: Bound | None = None
+    end: _Moment | None = None
     """One past the last frame, or time."""
     scope: Scope = "all"
     """One frame, eight neighbouring frames, or the whole part."""
@@ -144,7 +151,7 @@ class EditForm(FurtherSound):
     seed: int = Field(default=0, ge=0, lt=2**53)
     """Seed of the noise: another seed gives another picture."""
     method: Method = "auto"
-    """``auto`` for the preset's, ``soundini`` for the paper's method, ``drawn`` for effects alone, or a baseline."""
+    """``auto`` for the preset's, ``soundini`` for the paper's method, ``drawn`` for effects single, or a baseline."""
     layer: Literal["mov", "webm"] | None = None
     """Write the effect of the whole part by itself too, transparent: ProRes 4444, or VP9."""
     also: tuple[FurtherSound, ...] = Field(default=(), max_length=7)
@@ -165,7 +172,7 @@ class EditForm(FurtherSound):
         return self
 
     @model_validator(mode="after")
-    def _one_way(self) -> EditForm:
+    def _has_one_kind_of_region(self) -> EditForm:
         drawn = bool(self.masks or self.box or self.ellipse)
         if self.whole_frame and drawn:
             raise ValueError(Message("the whole frame and a mask at once; leave one of them out"))
@@ -179,76 +186,79 @@ class EditForm(FurtherSound):
 
     @property
     def tracks(self) -> bool:
-        """Whether the mask follows the motion in the picture."""
+        """Whether the mask is carried along the optical flow."""
         return len(self.masks) > 1 if self.track is None else self.track
 
     @property
     def objects(self) -> list[str]:
-        """The marks of each thing that is followed for the first sound."""
-        clicks = (one for one in (*self.add, *self.keep) if isinstance(one, str) and "@" in one)
+        """The marks of each object that is tracked for the first sound."""
+        clicks = (x for x in (*self.add, *self.keep) if isinstance(x, str) and "@" in x)
         return [*filter(None, [self.object]), *clicks]
 
     @property
     def painted(self) -> list[PaintedMask]:
-        """All masks of the first sound."""
-        return [one for one in (*self.masks, *self.add, *self.keep) if isinstance(one, PaintedMask)]
+        """All mask files of the first sound."""
+        return [x for x in (*self.masks, *self.add, *self.keep) if isinstance(x, PaintedMask)]
+
+    @property
+    def all_sounds(self) -> tuple[FurtherSound, ...]:
+        return self, *self.also
 
     @property
     def traced(self) -> list[bool]:
-        """Whether each sound has an object that can be played while it is followed. Repairs need all of its matte."""
-        return [bool(one.object) and not (one.add or one.keep or self.keep) for one in self.each]
+        """For each sound, whether its object can be previewed while it is tracked. ``add`` and ``keep`` need the whole matte."""
+        return [bool(x.object) and not (x.add or x.keep or self.keep) for x in self.all_sounds]
 
-    def without_repairs(self, numbers: Container[int]) -> EditForm:
-        """Return the same form, in which some sounds add and keep nothing."""
-        first, *also = (
-            one.model_copy(update={"add": (), "keep": ()} if number in numbers else {})
-            for number, one in enumerate((self, *self.also))
+    def without_corrections(self, sounds: Container[int]) -> EditForm:
+        """Return the same form, in which the sounds with some numbers have no ``add`` and ``keep``."""
+        numbers = range(len(self.all_sounds))
+        return changed_by_sound(
+            self, [{"add": (), "keep": ()} if n in sounds else {} for n in numbers]
         )
-        return self.model_copy(update={"add": first.add, "keep": first.keep, "also": tuple(also)})
 
     @property
     def has_fixed_masks(self) -> bool:
-        """Whether all masks are known without looking at a frame. Objects count: a draft shows what is known of them."""
+        """Whether all masks are known without analysing the video. Objects count, as far as they have been tracked."""
         return not self.needs_clip and not any(
-            one.tracks
-            or one.region
-            or one.add
-            or one.keep
-            or (one.is_described and not (one.object or one.masks))
-            for one in self.each
+            x.tracks
+            or x.region
+            or x.add
+            or x.keep
+            or (x.is_described and not (x.object or x.masks))
+            for x in self.each
         )
 
     @property
     def is_described(self) -> bool:
-        return any(alone.description is not None for alone in (self, *self.also))
+        return any(sound.description is not None for sound in self.all_sounds)
 
     @property
     def needs_clip(self) -> bool:
         return not self.film and any(
-            one.description is not None and one.material != READY for one in (self, *self.also)
+            x.description is not None and x.material != READY for x in self.all_sounds
         )
 
     @property
     def is_generated(self) -> bool:
-        """Whether any of its sounds asks for diffusion."""
-        return any(alone.generate for alone in (self, *self.also))
+        """Whether any of its sounds asks for the paper's method."""
+        return any(sound.generate for sound in self.all_sounds)
 
     @property
-    def _instant_preset(self) -> str:
-        """The preset of those of its sounds that are not generated."""
+    def _drawing_preset(self) -> str:
+        """The preset of the sounds that do not get the paper's method."""
         is_for_sampling = self.is_generated and self.preset not in PLAIN_PRESETS
         return "fast" if is_for_sampling or (self.is_described and not self.preset) else self.preset
 
-    def undescribed(self, **changes: object) -> EditForm:
-        """Return the same form, in which the first sound is drawn."""
-        plain = {"description": None, "generate": False, "preset": self._instant_preset}
+    def as_drawn(self, **changes: object) -> EditForm:
+        """Return the same form, in which the first sound gets a drawn effect and other fields may change."""
+        plain = {"description": None, "generate": False, "preset": self._drawing_preset}
         return self.model_copy(update=plain | changes)
 
-    def pack(self, usual: str) -> str:
-        """Return the models that it needs on a server that usually has others."""
+    def pack(self, default: str) -> str:
+        """Name the model pack that the form needs, on a server with a default one."""
         if self.is_generated:
             return SMALL_PACK
-        return LIGHT_PACK if self.needs_clip else READY_PACK if self.is_described else usual
+        return LIGHT_PACK if self.needs_clip else READY_PACK if self.is_described else default
 
     @property
     def files(self) -> list[str]:
@@ -260,42 +270,49 @@ class EditForm(FurtherSound):
 
     @property
     def each(self) -> tuple[EditForm, ...]:
-        """The forms of edits by each sound alone, in their order."""
+        """One form for each sound, as if it were the only one."""
         first = self.model_copy(update={"also": ()})
         shared = tuple(
-            line for line in self.settings if not line.lstrip().startswith(_OF_ONE_SOUND)
+            line for line in self.settings if not line.lstrip().startswith(_PER_SOUND_SETTINGS)
         )
-        nowhere = {"box": None, "ellipse": None}
+        no_shapes = {"box": None, "ellipse": None}
         others = (
             first.model_copy(
-                update={**nowhere, **dict(more), "settings": (*shared, *more.settings)}
+                update={**no_shapes, **dict(more), "settings": (*shared, *more.settings)}
             )
             for more in self.also
         )
-        drawn = {"preset": self._instant_preset}
-        return tuple(
-            one if one.generate else one.model_copy(update=drawn) for one in (first, *others)
-        )
+        drawn = {"preset": self._drawing_preset}
+        return tuple(x if x.generate else x.model_copy(update=drawn) for x in (first, *others))
 
 
-def refuse_gaps(form: EditForm) -> None:
-    """Refuse a form that lacks a video or a sound, or that no one pack can do."""
-    with about("video"):
+def changed_by_sound[Edit: (EditForm, EditRequest)](
+    edit: Edit, changes: Sequence[Mapping[str, Any]]
+) -> Edit:
+    """Copy a form or a request with new values for the fields of each sound."""
+    first, *others = changes
+    also = tuple(x.model_copy(update=values) for x, values in zip(edit.also, others, strict=True))
+    return edit.model_copy(update={**first, "also": also})
+
+
+def refuse_incomplete(form: EditForm) -> None:
+    """Refuse a form that lacks a video or a sound, or that would need two model packs."""
+    with blaming("video"):
         if not form.video:
             raise ConfigError("choose a video first")
-    with about("sound"):
-        if not all(alone.sound or alone.effect or alone.description for alone in form.each):
+    with blaming("sound"):
+        if not all(single.sound or single.effect or single.description for single in form.each):
             raise ConfigError("choose a sound first, or the video's own")
-    with about("description"):
-        if any(alone.generate and alone.description is None for alone in form.each):
+    with blaming("description"):
+        if any(single.generate and single.description is None for single in form.each):
             raise ConfigError("give a description to generate; an empty one stands for the sound")
-        if len({alone.generate for alone in form.each if alone.description is not None}) > 1:
+        if len({single.generate for single in form.each if single.description is not None}) > 1:
             raise ConfigError(
                 "a material and diffusion do not go into one edit; download one, and edit that video"
             )
 
 
-def values_of(form: EditForm) -> dict[str, Any]:
+def settings_of(form: EditForm) -> dict[str, Any]:
     """Return the settings that a form names for its first sound, by their dotted names."""
     for assignment in form.settings:
         if assignment.partition("=")[0].split(".")[0].strip() == "compute":
@@ -318,7 +335,7 @@ def recipe_of(form: EditForm, limits: Limits, models: str, prior: str = "") -> R
     first = form.each[0]
     pack = first.pack(models)
     preset = preset_for(pack, first.preset or preset_of(pack), prior if form.generate else "")
-    recipe = with_values(preset, values_of(form))
+    recipe = with_values(preset, settings_of(form))
     is_baseline = recipe.samples_frames and recipe.method not in OWN_METHODS
     if form.description is not None and not (form.generate and is_baseline):
         recipe = recipe.replace(method="soundini" if form.generate else "auto")

@@ -1,4 +1,7 @@
-"""Check every request before it is answered: its sender, origin, rate and size."""
+"""Check every request before it is answered: its host, password, origin, rate and size.
+
+The guard also gives each visitor a session, by a signed cookie. The session decides whose files and jobs a request can reach.
+"""
 
 import base64
 import hashlib
@@ -17,7 +20,7 @@ from starlette.datastructures import MutableHeaders
 from starlette.exceptions import HTTPException
 from starlette.requests import HTTPConnection
 from starlette.types import ASGIApp, Receive, Scope, Send
-from starlette.types import Message as Part
+from starlette.types import Message as AsgiMessage
 
 from soundini.errors import ConfigError, Message
 from soundini.web.limits import MIB, Limits
@@ -26,20 +29,20 @@ from soundini.web.replies import problem_reply, request_translator
 _MIN_PASSWORD_CHARS = 8
 _MAX_LINE_CHARS = 4096
 COOKIE = "soundini_session"
-"""Start of the cookie's name. In the first releases it was the whole name."""
-SECONDS = 365 * 24 * 3600
+"""Start of the cookie's name. A cookie with only this name is accepted too, so that its sessions keep their files."""
+_COOKIE_SECONDS = 365 * 24 * 3600
 """Seconds for which a browser keeps the cookie, so that visitors find their jobs again."""
 SECRET = "secret"
 _SECRET_BYTES = 32
-_VALUE = re.compile(r"([0-9a-f]{32})\.([0-9a-f]{64})")
+_COOKIE_VALUE = re.compile(r"([0-9a-f]{32})\.([0-9a-f]{64})")
 _MAX_BUCKETS = 4096
-"""Buckets that are kept; the fullest restrain nobody and are dropped first."""
-LOCAL_NAMES = frozenset({"localhost"})
-_SAFE = ("GET", "HEAD", "OPTIONS")
-_GUESSES_AT_ONCE = 10
+"""Token buckets that are kept. The fullest restrain nobody, and are dropped first."""
+_SAFE_METHODS = ("GET", "HEAD", "OPTIONS")
+_PASSWORD_GUESS_BURST = 10
 _COOKIE_FLAGS = "Path=/; HttpOnly; SameSite=Lax"
 """With ``Strict``, a browser that follows a link from another site sends no cookie, and gets a new session in its place."""
-_HEADERS = {
+_REFUSAL_HEADERS = {401: {"www-authenticate": 'Basic realm="soundini"'}, 429: {"retry-after": "5"}}
+_SECURITY_HEADERS = {
     "x-content-type-options": "nosniff",
     "x-frame-options": "DENY",
     "referrer-policy": "same-origin",
@@ -61,7 +64,7 @@ class Credentials:
     text: str
 
     def admit(self, authorization: str) -> bool:
-        """Return whether an ``Authorization`` header of the Basic scheme contains them."""
+        """Return whether an ``Authorization`` header of the Basic scheme contains this name and password."""
         scheme, _, value = authorization.partition(" ")
         try:
             given = base64.b64decode(value.strip(), validate=True)
@@ -138,16 +141,13 @@ class Sessions:
     def owner(self, cookies: Mapping[str, str]) -> str | None:
         """Return the session of these cookies, or None if none is valid."""
         for name in (self.cookie_name, COOKIE):
-            match = _VALUE.fullmatch(cookies.get(name, ""))
+            match = _COOKIE_VALUE.fullmatch(cookies.get(name, ""))
             if match is not None and hmac.compare_digest(match[2], self._signature(match[1])):
                 return match[1]
         return None
 
     def admission(self, owner: str, credentials: Credentials) -> str:
-        """Return a cookie's value that stands for the password in one session.
-
-        It is signed with the password, so a new password ends it.
-        """
+        """Return the cookie that stands for the password in one session. A new password makes it invalid."""
         return self._signature(f"{owner} {credentials.text}")
 
     def _signature(self, text: str) -> str:
@@ -205,8 +205,8 @@ class Guard:
       foreign name that was made to point at this machine is refused.
     - A request that changes something must come from a page of this server, if the browser says where it comes from.
     - If there is a password, nothing is shown without it, and guesses are slowed down. A cookie then stands for it: Safari
-      asks for films without the password, and behind a proxy all visitors share one address, whose guesses are counted.
-    - The rate of an address is limited, and so is the size of a body, which is counted while it streams.
+      asks for videos without the password, and behind a proxy all visitors share one address, whose guesses are limited_receive.
+    - The rate of an address is limited, and so is the size of a body, which is limited_receive while it streams.
 
     Args:
         credentials: name and password to ask for; None lets everybody in.
@@ -219,15 +219,15 @@ class Guard:
         sessions: Sessions,
         limits: Limits,
         credentials: Credentials | None = None,
-        hosts: Collection[str] = LOCAL_NAMES,
+        hosts: Collection[str] = (),
     ) -> None:
         self._app = app
         self._sessions = sessions
         self._limits = limits
         self._credentials = credentials
-        self._hosts = {host.lower() for host in hosts} | LOCAL_NAMES
+        self._hosts = {host.lower() for host in hosts} | {"localhost"}
         self._requests = TokenBuckets(limits.requests_a_second, limits.burst)
-        self._guesses = TokenBuckets(limits.guesses_a_minute / 60, _GUESSES_AT_ONCE)
+        self._guesses = TokenBuckets(limits.guesses_a_minute / 60, _PASSWORD_GUESS_BURST)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         if scope["type"] == "websocket":
@@ -239,10 +239,10 @@ class Guard:
         request = HTTPConnection(scope)
         cookies: list[str] = []
 
-        async def answer(part: Part) -> None:
+        async def answer(part: AsgiMessage) -> None:
             if part["type"] == "http.response.start":
                 headers = MutableHeaders(scope=part)
-                for header, value in _HEADERS.items():
+                for header, value in _SECURITY_HEADERS.items():
                     headers.setdefault(header, value)
                 for cookie in cookies:
                     headers.append("set-cookie", cookie)
@@ -251,28 +251,24 @@ class Guard:
         refusal = self._refusal(request)
         if refusal is not None:
             status, message = refusal
-            more = {
-                401: {"www-authenticate": 'Basic realm="soundini"'},
-                429: {"retry-after": "5"},
-            }
-            refused = problem_reply(scope, message, status, headers=more.get(status))
+            refused = problem_reply(scope, message, status, headers=_REFUSAL_HEADERS.get(status))
             await refused(scope, receive, answer)
             return
         owner = self._sessions.owner(request.cookies) or self._sessions.new()
         name = self._sessions.cookie_name
         value = self._sessions.cookie(owner)
         if request.cookies.get(name) != value:
-            cookies.append(f"{name}={value}; Max-Age={SECONDS}; {_COOKIE_FLAGS}")
+            cookies.append(f"{name}={value}; Max-Age={_COOKIE_SECONDS}; {_COOKIE_FLAGS}")
         if self._credentials is not None and not self._is_admitted(request):
             value = self._sessions.admission(owner, self._credentials)
             cookies.append(f"{self._sessions.admission_name}={value}; {_COOKIE_FLAGS}")
         request.state.owner = key_of(owner)
-        await self._app(scope, self._counted(scope, receive), answer)
+        await self._app(scope, self._limit_body(scope, receive), answer)
 
     def _refusal(self, request: HTTPConnection) -> tuple[int, Message] | None:
         headers = request.headers
         host = headers.get("host", "")
-        if self._credentials is None and not self._knows(host):
+        if self._credentials is None and not self._is_allowed_host(host):
             return 403, Message(
                 "this server is not known by that name; use the address that it printed"
             )
@@ -287,7 +283,7 @@ class Guard:
                 if authorization:
                     self._guesses.take(address)
                 return 401, Message("a name and a password are needed")
-        if request.scope["method"] not in _SAFE and not _is_own(headers, host):
+        if request.scope["method"] not in _SAFE_METHODS and not _is_same_origin(headers, host):
             return 403, Message("this request comes from another page; use the page of this server")
         length = headers.get("content-length", "0")
         if not length.isascii() or not length.isdigit():
@@ -305,7 +301,7 @@ class Guard:
         given = request.cookies.get(self._sessions.admission_name, "")
         return hmac.compare_digest(given.encode(), expected.encode())
 
-    def _knows(self, host: str) -> bool:
+    def _is_allowed_host(self, host: str) -> bool:
         name = host.rsplit(":", 1)[0] if not host.endswith("]") else host
         try:
             ipaddress.ip_address(name.strip("[]"))
@@ -313,12 +309,12 @@ class Guard:
             return name.lower() in self._hosts
         return True
 
-    def _counted(self, scope: Scope, receive: Receive) -> Receive:
+    def _limit_body(self, scope: Scope, receive: Receive) -> Receive:
         """Return a ``receive`` that raises an error once the body is too large."""
         most = self._limits.body_bytes
         size = 0
 
-        async def counted() -> Part:
+        async def limited_receive() -> AsgiMessage:
             nonlocal size
             message = await receive()
             size += len(message.get("body", b""))
@@ -326,7 +322,7 @@ class Guard:
                 raise HTTPException(413, request_translator(scope).text(_too_large(most)))
             return message
 
-        return counted
+        return limited_receive
 
 
 def _too_large(most: int) -> Message:
@@ -336,7 +332,7 @@ def _too_large(most: int) -> Message:
     )
 
 
-def _is_own(headers: Mapping[str, str], host: str) -> bool:
+def _is_same_origin(headers: Mapping[str, str], host: str) -> bool:
     """Return whether a request comes from a page of this server, or from a program.
 
     Browsers send ``Sec-Fetch-Site``. Older ones send the page's origin. Its scheme is not compared, because a proxy that ends TLS

@@ -1,4 +1,7 @@
-"""The routes of jobs: their states, their events, their results, and the bin."""
+"""The routes of jobs: their states, their events, their results, and the bin, which holds deleted jobs for a week.
+
+Their docstrings are the API's reference, which ``openapi.json`` and ``docs/http-api.md`` show.
+"""
 
 import asyncio
 from collections import Counter
@@ -8,24 +11,22 @@ from typing import Annotated
 from fastapi import APIRouter, Header, Query, Response
 from fastapi.responses import FileResponse, StreamingResponse
 
+from soundini.web.browser_copies import playable_result
+from soundini.web.errors import BusyError, MissingError
+from soundini.web.exported import recipe_box
 from soundini.web.form import EditForm
-from soundini.web.limits import BusyError, MissingError
 from soundini.web.replies import (
     UNBUFFERED,
     Language,
     Owner,
-    film_reply,
-    name_for,
-    picture_reply,
-    recipe_reply,
-    saved_film_reply,
+    download_headers,
+    download_name,
+    file_reply,
+    image_reply,
+    video_download_reply,
 )
 from soundini.web.service import EditService
-from soundini.web.uploads import recipe_box
-from soundini.web.views import (
-    JobView,
-    Naming,
-)
+from soundini.web.views import JobView, Naming
 
 _POLL_SECONDS = 0.1
 """Seconds between two checks for new events."""
@@ -35,7 +36,6 @@ _KEEP_ALIVE_SECONDS = 15.0
 
 def add_job_routes(router: APIRouter, service: EditService) -> None:
     _add_state_routes(router, service)
-    _add_bin_routes(router, service)
     _add_result_routes(router, service)
     _add_events_route(router, service)
 
@@ -91,8 +91,6 @@ def _add_state_routes(router: APIRouter, service: EditService) -> None:
         """Delete a job and its results for good."""
         service.queue.delete(owner, job_id)
 
-
-def _add_bin_routes(router: APIRouter, service: EditService) -> None:
     @router.post("/jobs/{job_id}/bin", status_code=204, tags=["jobs"])
     def put_in_bin(owner: Owner, job_id: str) -> None:
         """Stop a job and put it in the bin, from which it can be restored for a week."""
@@ -116,46 +114,46 @@ def _add_bin_routes(router: APIRouter, service: EditService) -> None:
 
 
 def _add_result_routes(router: APIRouter, service: EditService) -> None:
+    def file_name(owner: str, job_id: str) -> str:
+        return download_name(service.queue.job(owner, job_id).label)
+
     @router.get("/jobs/{job_id}/preview.png", tags=["results"], response_class=Response)
     def preview(owner: Owner, job_id: str) -> Response:
         """Show the window that is being sampled, or the frame drawn last. The status is 204 if there is none."""
-        picture = service.queue.preview(owner, job_id)
-        return Response(status_code=204) if picture is None else picture_reply(picture)
+        return image_reply(service.queue.find(owner, job_id).preview)
 
     @router.get("/jobs/{job_id}/video", tags=["results"], response_class=FileResponse)
     def video(owner: Owner, job_id: str, download: bool = False, view: bool = False) -> Response:
         """Get the edited video. ``?download=true`` embeds the recipe, and ``?view=true`` suits browsers."""
-        result = service.result(owner, job_id)
-        name = name_for(service.queue.job(owner, job_id).label)
+        path, name = service.result(owner, job_id).video, file_name(owner, job_id)
         if download and not view:
-            box = recipe_box(service.embedded_recipe(owner, job_id))
-            return saved_film_reply(result.video, box, name)
-        return film_reply(result.view if view else result.video, name)
+            box = recipe_box(service.recipe(owner, job_id, with_names=False))
+            return video_download_reply(path, box, name)
+        return file_reply(playable_result(path) if view else path, name)
 
     @router.get("/jobs/{job_id}/source", tags=["results"], response_class=FileResponse)
     def source(owner: Owner, job_id: str, view: bool = False) -> FileResponse:
         """Get the same part of the source."""
-        result = service.result(owner, job_id)
-        return film_reply(result.source_view if view else result.source)
+        path = service.result(owner, job_id).source
+        return file_reply(playable_result(path) if view else path)
 
     @router.get("/jobs/{job_id}/layer", tags=["results"], response_class=FileResponse)
     def layer(owner: Owner, job_id: str) -> Response:
         """Get the effect alone, on a transparent background, if the form asked for it."""
-        name = name_for(service.queue.job(owner, job_id).label)
-        return film_reply(service.layer(owner, job_id), name, "attachment")
+        return file_reply(service.layer(owner, job_id), file_name(owner, job_id), "attachment")
 
     @router.get("/jobs/{job_id}/recipe", tags=["results"], response_class=Response)
     def recipe(owner: Owner, job_id: str) -> Response:
         """Get the recipe that repeats the edit, with its ``carried_masks`` and the ``syntheses`` of synthetic sounds."""
-        name = name_for(service.queue.job(owner, job_id).label)
-        return recipe_reply(service.recipe(owner, job_id), f"{name}.recipe.json")
+        headers = download_headers(f"{file_name(owner, job_id)}.recipe.json")
+        return Response(service.recipe(owner, job_id), 200, headers, "application/json")
 
     @router.get("/jobs/{job_id}/frame.png", tags=["results"], response_class=Response)
     def frame(
         owner: Owner, job_id: str, index: Annotated[int | None, Query(ge=0)] = None
     ) -> Response:
         """Get a frame of the edited video, by default the middle one."""
-        return picture_reply(service.thumbnail(owner, job_id, index=index))
+        return image_reply(service.thumbnail(owner, job_id, index=index))
 
     @router.get("/jobs/{job_id}/thumbnail.jpg", tags=["results"], response_class=Response)
     def thumbnail(
@@ -164,12 +162,11 @@ def _add_result_routes(router: APIRouter, service: EditService) -> None:
         height: Annotated[int, Query(ge=16, le=512, description="Its pixels.")] = 120,
     ) -> Response:
         """Get a small picture of the middle of the edited video, or of its first ``during``."""
-        return picture_reply(service.thumbnail(owner, job_id, height), "JPEG")
+        return image_reply(service.thumbnail(owner, job_id, height), "JPEG")
 
 
 def _add_events_route(router: APIRouter, service: EditService) -> None:
-    """Add the route that streams a job."""
-    watching: Counter[str] = Counter()
+    open_streams: Counter[str] = Counter()
 
     @router.get("/jobs/{job_id}/events", tags=["jobs"], response_class=StreamingResponse)
     async def events(
@@ -181,33 +178,31 @@ def _add_events_route(router: APIRouter, service: EditService) -> None:
     ) -> StreamingResponse:
         """Stream the events of a job until it ends. Each contains the whole job."""
         service.queue.job(owner, job_id)
-        if watching[owner] >= service.limits.watchers:
-            raise BusyError("you watch {count} jobs already; close a stream", count=watching[owner])
+        if open_streams[owner] >= service.limits.watchers:
+            raise BusyError(
+                "you watch {count} jobs already; close a stream", count=open_streams[owner]
+            )
 
-        async def stream(known: int) -> AsyncIterator[str]:
-            silent = 0.0
-            watching[owner] += 1
+        async def stream(last_sent: int) -> AsyncIterator[str]:
+            idle_seconds = 0.0
+            open_streams[owner] += 1
             try:
                 while True:
-                    news, rests = service.queue.news(owner, job_id, known)
-                    for known, job in news:
+                    news, has_ended = service.queue.news(owner, job_id, last_sent)
+                    for last_sent, job in news:
                         content = language.job(job).model_dump_json()
-                        yield f"id: {known}\nevent: job\ndata: {content}\n\n"
-                    if rests:
+                        yield f"id: {last_sent}\nevent: job\ndata: {content}\n\n"
+                    if has_ended:
                         return
-                    silent = 0.0 if news else silent + _POLL_SECONDS
-                    if silent >= _KEEP_ALIVE_SECONDS:
-                        silent = 0.0
+                    idle_seconds = 0.0 if news else idle_seconds + _POLL_SECONDS
+                    if idle_seconds >= _KEEP_ALIVE_SECONDS:
+                        idle_seconds = 0.0
                         yield ": still here\n\n"
                     await asyncio.sleep(_POLL_SECONDS)
             except MissingError:  # deleted meanwhile
                 return
             finally:
-                watching[owner] -= 1
+                open_streams[owner] -= 1
 
-        known = after if last_event_id is None else last_event_id
-        return StreamingResponse(
-            stream(known),
-            media_type="text/event-stream",
-            headers=UNBUFFERED,
-        )
+        lines = stream(after if last_event_id is None else last_event_id)
+        return StreamingResponse(lines, media_type="text/event-stream", headers=UNBUFFERED)

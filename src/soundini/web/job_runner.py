@@ -1,6 +1,9 @@
-"""Run a job of the server: the edit, and the source clip to compare it with."""
+"""Run one job of the server, and add to its events what the page shows meanwhile.
 
-import io
+A job edits its whole range of frames, or an *excerpt* of one or eight frames, or cuts the result of an earlier job anew. It also
+writes the same frames of the source, so that the page can compare both.
+"""
+
 import time
 from collections.abc import Generator, Iterator, Sequence
 from contextlib import closing, suppress
@@ -8,7 +11,6 @@ from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
-from PIL import Image
 
 from soundini.base.resize import fit_within
 from soundini.editing.edit import FileEdit
@@ -22,24 +24,22 @@ from soundini.editing.request.edit import SELF, EditRequest
 from soundini.errors import ConfigError, MaskError, UnheardError
 from soundini.events import FileDone, FrameDone, MaskMade, StepDone
 from soundini.media.color import COMMON
-from soundini.media.video import Video
 from soundini.media.video_info import kept_format
 from soundini.media.writer import VideoWriter
-from soundini.web.edit_requests import preview_frames
+from soundini.web.browser_copies import PREVIEW_SIDE, as_jpeg, write_playable_result
+from soundini.web.edit_requests import frames_in_scope
 from soundini.web.form import EditForm
 from soundini.web.jobs import SOURCE, WORK
-from soundini.web.live_job import FramePlayable, JobStep, WindowShown
-from soundini.web.materials import MATERIAL, MaterialKeeper, Materials, with_materials
-from soundini.web.recut import preparing_recut, under_bars
+from soundini.web.live_job import FinishedFrame, JobEvent, PreviewPosition
+from soundini.web.materials import MATERIAL, Materials, MaterialStore, with_materials
+from soundini.web.recut import preparing_recut, sound_presence
 
-_PREVIEW_SIDE = 480
-_PREVIEW_STEP = 6
-"""A job that only draws shows every so many frames, with a longer side of so many pixels."""
-_SHOWN_SIDE = 800
-_PREVIEW_SHARE = 0.08
-"""Most of the time that compositing previews may take."""
-_JPEG_QUALITY = 82
-_WHOLE = 0.0, 0.0, 1.0, 1.0
+_DRAWN_PREVIEW_SIDE = 480
+_DRAWN_PREVIEW_STEP = 6
+"""A job that only draws shows every so many frames."""
+_MAX_PREVIEW_TIME_SHARE = 0.08
+"""Share of a job's time that may go into compositing previews of its samples."""
+_WHOLE_FRAME = 0.0, 0.0, 1.0, 1.0
 
 
 def run_job(
@@ -49,10 +49,10 @@ def run_job(
     models: ModelCache,
     materials: Materials,
     film: tuple[Path, int] | None = None,
-) -> Generator[JobStep]:
+) -> Generator[JobEvent]:
     """Run or resume an edit. Stop iterating to stop it.
 
-    A preview takes seconds and starts again from its beginning. An edit of the whole part resumes where it stopped, and gives
+    An excerpt takes seconds and starts again from its beginning. An edit of the whole part resumes where it stopped, and gives
     the same bytes.
 
     Args:
@@ -60,22 +60,21 @@ def run_job(
         film: the file that ``form.film`` names, and the number in the video of its first frame.
 
     Yields:
-        The events of :func:`soundini.editing.files.run_edit`, and the position of each window before its events. Before the
-        last event, the source clip is written, and a copy that browsers can play, see :func:`write_view`.
+        The events of :func:`soundini.editing.files.run_edit`, and the position of each window before its events. The source
+        clip is written before the last event.
     """
     if film is not None:
         edit = yield from preparing_recut(request, *film, models)
         yield from _with_source(edit, run_edit(edit), folder)
         return
     if form.scope != "all":
-        edit = yield from preparing_preview(request, form, models)
+        edit = yield from preparing_excerpt(request, form, models)
         edit = with_materials(edit, materials)
-        keeper = (
-            None if form.description is None or form.generate else MaterialKeeper(folder / MATERIAL)
-        )
-        if keeper is not None and edit.passes[0].replaces_material:
-            keeper.keep(np.empty(0, np.float32))
-        yield from _with_source(edit, run_edit(edit, keeper), folder)
+        samples_material = form.description is not None and not form.generate
+        store = MaterialStore(folder / MATERIAL) if samples_material else None
+        if store is not None and edit.passes[0].replaces_material:
+            store.write(np.empty(0, np.float32))
+        yield from _with_source(edit, run_edit(edit, store), folder)
         return
     with suppress(ConfigError):  # a new edit has no record yet
         started = read_record(folder / WORK).request
@@ -87,94 +86,83 @@ def run_job(
         yield from _with_source(edit, job.run(edit), folder)
 
 
-def preparing_preview(
+def preparing_excerpt(
     request: EditRequest, form: EditForm, models: ModelCache, side: int | None = None
 ) -> Generator[MaskMade, None, FileEdit]:
+    """Prepare the edit of the excerpt frames in a form's scope. Raise an error if nothing would change in them."""
     overview = Overview.of(request)
-    shown = preview_frames(form, overview.frames)
+    shown = frames_in_scope(form, overview.frames)
     reading = Reading(overview.around(shown), side)
     try:
         edit = yield from preparing_edit(request, models.open(request), reading=reading)
     except UnheardError:
         raise _unheard() from None
     first = edit.frames[0]
-    few = edit.cut(range(shown.start - first, shown.stop - first))
-    if any(one.edited_frames for one in few.passes):
-        return few
-    few.close()
-    if not any(one.cues.strength.any() for one in few.passes):
+    excerpt = edit.cut(range(shown.start - first, shown.stop - first))
+    if any(x.edited_frames for x in excerpt.passes):
+        return excerpt
+    excerpt.close()
+    if not any(x.cues.strength.any() for x in excerpt.passes):
         raise _unheard()
     raise MaskError("the mask covers nothing here; look at another frame, or move the mask")
 
 
-def _with_source(edit: FileEdit, work: Generator[JobStep], folder: Path) -> Generator[JobStep]:
+def _with_source(edit: FileEdit, work: Generator[JobEvent], folder: Path) -> Generator[JobEvent]:
     """Add the position of each preview to the events of an edit, and write its source before the last."""
     with closing(work):
         for event in _with_previews(edit, work):
             if isinstance(event, FileDone):
-                write_source(edit, folder / SOURCE)
-                write_view(edit.request.output)
+                _write_source(edit, folder / SOURCE)
+                write_playable_result(edit.request.output)
             yield event
 
 
-def _with_previews(edit: FileEdit, events: Iterator[JobStep]) -> Iterator[JobStep]:
-    """Composite previews as often as that costs little, or else say in which box they lie.
+def _with_previews(edit: FileEdit, events: Iterator[JobEvent]) -> Iterator[JobEvent]:
+    """Composite the samples into their frame as often as that costs little, or else say in which box they lie.
 
-    The finished frames that were sampled under the bars are handed on too.
+    Finished frames that were sampled are passed on too, so that the page can play them before the job ends.
     """
-    frames, picture, due, window = edit.frames, None, 0.0, None
-    is_playable = (under_bars(edit) > 0) & any(one.recipe.samples_frames for one in edit.passes)
+    frames, composite, next_due, window = edit.frames, None, 0.0, None
+    is_playable = (sound_presence(edit) > 0) & any(x.recipe.samples_frames for x in edit.passes)
     for event in events:
         if isinstance(event, StepDone) and event.in_scene:
-            if picture is None or time.monotonic() >= due:
+            if composite is None or time.monotonic() >= next_due:
                 began = time.monotonic()
-                frame, picture = event.in_scene()
-                picture = fit_within(picture, _SHOWN_SIDE)
-                due = began + (time.monotonic() - began) / _PREVIEW_SHARE
-                yield WindowShown(frame, _WHOLE)
-            event = replace(event, preview=picture)
+                frame, composite = event.in_scene()
+                composite = fit_within(composite, PREVIEW_SIDE)
+                next_due = began + (time.monotonic() - began) / _MAX_PREVIEW_TIME_SHARE
+                yield PreviewPosition(frame, _WHOLE_FRAME)
+            event = replace(event, preview=composite)
         elif isinstance(event, StepDone) and event.window != window:
-            picture, window = None, event.window
+            composite, window = None, event.window
             yield _position_of(edit, window)
         elif isinstance(event, FrameDone) and not edit.steps:
             yield from _as_step(event, frames)
         elif isinstance(event, FrameDone) and is_playable[event.index]:
-            yield FramePlayable(frames[event.index], as_jpeg(fit_within(event.rgb, _SHOWN_SIDE)))
+            yield FinishedFrame(frames[event.index], as_jpeg(fit_within(event.rgb, PREVIEW_SIDE)))
         yield event
 
 
-def _as_step(event: FrameDone, frames: Sequence[int]) -> Iterator[JobStep]:
+def _as_step(event: FrameDone, frames: Sequence[int]) -> Iterator[JobEvent]:
     """Report the frames of an edit that only draws as its steps."""
     done = event.index + 1
-    if event.index % _PREVIEW_STEP == 0 or done == len(frames):
-        yield WindowShown(frames[event.index], _WHOLE)
-        yield StepDone(0, done, len(frames), {}, fit_within(event.rgb, _PREVIEW_SIDE))
+    if event.index % _DRAWN_PREVIEW_STEP == 0 or done == len(frames):
+        yield PreviewPosition(frames[event.index], _WHOLE_FRAME)
+        yield StepDone(0, done, len(frames), {}, fit_within(event.rgb, _DRAWN_PREVIEW_SIDE))
 
 
-def _position_of(edit: FileEdit, number: int) -> WindowShown:
+def _position_of(edit: FileEdit, number: int) -> PreviewPosition:
     """Return which frame a window's previews show, and their position in it."""
-    sampler, index = [(one.sampler, i) for one in edit.stems for i in range(one.windows)][number]
+    sampler, index = [(x.sampler, i) for x in edit.stems for i in range(x.windows)][number]
     assert sampler is not None
-    window, rows = sampler.plan[index].window, sampler.plan[index].rows
-    assert window.box is not None
-    info = edit.info
-    box = window.box
-    place = (
-        box.x / info.width,
-        box.y / info.height,
-        box.width / info.width,
-        box.height / info.height,
-    )
-    return WindowShown(edit.frames[rows[len(rows) // 2]], place)
+    box, rows = sampler.plan[index].window.box, sampler.plan[index].rows
+    assert box is not None
+    width, height = edit.info.width, edit.info.height
+    shares = box.x / width, box.y / height, box.width / width, box.height / height
+    return PreviewPosition(edit.frames[rows[len(rows) // 2]], shares)
 
 
-def as_jpeg(frame: np.ndarray) -> bytes:
-    data = io.BytesIO()
-    Image.fromarray(frame).save(data, "JPEG", quality=_JPEG_QUALITY)
-    return data.getvalue()
-
-
-def write_source(edit: FileEdit, path: Path) -> None:
+def _write_source(edit: FileEdit, path: Path) -> None:
     """Write the edited part of the source as an MP4, frame for frame like the result."""
     # Copying the samples is quicker than converting them.
     pixels = kept_format(edit.info, COMMON)
@@ -195,32 +183,8 @@ def write_source(edit: FileEdit, path: Path) -> None:
 
 
 def _unheard() -> UnheardError:
-    """Return the error for a preview of a moment at which the sound is silent."""
+    """Return the error for an excerpt at which the sound is silent."""
     return UnheardError(
         "nothing is heard at this moment, so nothing changes here; look at another frame, or let a "
         "short sound repeat"
     )
-
-
-def view_of(film: Path) -> Path:
-    """Return the copy of a film that browsers can play, or the film if it has none."""
-    copy = _view_path(film)
-    return copy if copy.is_file() else film
-
-
-def write_view(film: Path) -> None:
-    """Write a copy of a film that every browser can play, with its times and sound, unless the film is one already."""
-    with Video(film) as reader:
-        info = reader.info
-        if info.pixel_format == COMMON:
-            return
-        audio = "source" if info.has_audio else "none"
-        with VideoWriter(
-            _view_path(film), info, preset="veryfast", audio=audio, audio_source=film
-        ) as writer:
-            for frame in reader.frames():
-                writer.write(frame.rgb, frame.time, frame.duration)
-
-
-def _view_path(film: Path) -> Path:
-    return film.with_suffix(f".view{film.suffix}")

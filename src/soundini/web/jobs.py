@@ -1,4 +1,8 @@
-"""The jobs of all visitors: stored on disk, and run in turn by one thread, which keeps the models loaded."""
+"""The queue of all visitors' jobs. One thread runs them in turn, and keeps the models loaded.
+
+Each job has a folder, with a *ticket* that records its form and state. A *preview* here is a job of one or eight frames, which
+may overtake the others. The queue also deletes old jobs and uploads if the server was told to.
+"""
 
 import logging
 import secrets
@@ -10,31 +14,30 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
 
-import numpy as np
-
 from soundini.base.files import delete_own, writing
 from soundini.config.migration.records import ORIGINALS
 from soundini.editing.jobs.job import delete_job
 from soundini.errors import ConfigError, Message, SoundiniError
+from soundini.web.errors import BusyError, MissingError, field_of
 from soundini.web.form import EditForm
-from soundini.web.limits import BusyError, Limits, MissingError, field_of
+from soundini.web.limits import Limits
 from soundini.web.live_job import (
     BINNED,
     NO_ERROR,
     TICKET,
     JobEvent,
-    JobStep,
+    JobUpdate,
     LiveJob,
     job_of,
     read_jobs,
 )
 from soundini.web.uploads import (
-    OVERLAY,
-    PLAYED,
+    OVERLAY_FILE,
+    PREVIEW_FILES,
     clean_label,
     delete_upload,
+    id_folders,
     last_used,
-    own_folders,
     owner_folder,
 )
 from soundini.web.views import JobView
@@ -46,17 +49,17 @@ OUTPUT = "edit.mp4"
 SOURCE = "source.mp4"
 """File next to the edited video that holds the same part of the source."""
 SAMPLES = "samples.json"
-_FILES = (
+_JOB_FILES = (
     rf"ticket(\.json|{ORIGINALS})|{BINNED}|samples\.json|"
     r"material\.npy|mask-\d+\.png|canvas-[0-9a-f]{32}\.safetensors"
     r"|(edit|source)(\.view)?\.mp4|edit\.(mov|webm)|edit(\.mov|\.webm)?\.recipe\.json"
 )
-TURN = 6.0
+MIN_TURN_SECONDS = 6.0
 """Seconds that an edit runs before a preview may overtake it."""
 _TIDY_SECONDS = 3600.0
 """Seconds between two searches for old files and jobs."""
-_DAY = 86400.0
-_IN_BIN = 7 * _DAY
+_DAY_SECONDS = 86400.0
+_BIN_SECONDS = 7 * _DAY_SECONDS
 
 
 @dataclass(frozen=True)
@@ -86,7 +89,7 @@ class JobQueue:
 
     Args:
         models: those of the server, by which stored jobs are migrated.
-        load: loads the models in the queue's thread, before the first job or when :meth:`warm` is called.
+        load: loads the models in the queue's thread, before the first job or when :meth:`preload` is called.
         run: does the work of a job in that thread.
     """
 
@@ -97,17 +100,17 @@ class JobQueue:
         keep: Keep,
         models: str,
         load: Callable[[], None],
-        run: Callable[[LiveJob], Generator[JobStep]],
+        run: Callable[[LiveJob], Generator[JobEvent]],
     ) -> None:
         self.folder = folder
         self.limits = limits
         self._load = load
-        self._do = run
+        self._run_job = run
         self._changed = threading.Condition()
         self._jobs = {job.shown.id: job for job in read_jobs(folder, models)}
         self._waiting: list[LiveJob] = []
         self._closing = False
-        self._wanted = False
+        self._is_preload_asked = False
         for job in self._jobs.values():
             job.announce(None)
         self._thread = threading.Thread(target=self._work, name="soundini edits", daemon=True)
@@ -126,10 +129,10 @@ class JobQueue:
         self._thread.join()
         self._cleaner.join()
 
-    def warm(self) -> None:
+    def preload(self) -> None:
         """Load the models now, so that the first job need not wait for them."""
         with self._changed:
-            self._wanted = True
+            self._is_preload_asked = True
             self._changed.notify_all()
 
     def enter(self, owner: str, form: EditForm, label: str, notes: Sequence[Message] = ()) -> str:
@@ -170,11 +173,7 @@ class JobQueue:
     def form(self, owner: str, job_id: str) -> EditForm:
         return self.find(owner, job_id).shown.form
 
-    def preview(self, owner: str, job_id: str) -> np.ndarray | None:
-        """Return the picture that a running job shows, ``uint8 [H, W, 3]``, or None."""
-        return self.find(owner, job_id).preview
-
-    def news(self, owner: str, job_id: str, after: int) -> tuple[list[JobEvent], bool]:
+    def news(self, owner: str, job_id: str, after: int) -> tuple[list[JobUpdate], bool]:
         """Return the events after a number, and whether the job has ended, without waiting."""
         with self._changed:
             job = self.find(owner, job_id)
@@ -186,9 +185,9 @@ class JobQueue:
             job = self.find(owner, job_id)
             if job in self._waiting:
                 self._waiting.remove(job)
-                self._rest(job, state="cancelled")
+                self._change_state(job, state="cancelled")
             elif not job.ended:
-                job.stop = True
+                job.must_stop = True
 
     def resume(self, owner: str, job_id: str) -> None:
         """Queue a cancelled, interrupted or failed job again. It continues where it stopped."""
@@ -213,7 +212,7 @@ class JobQueue:
         """Delete a job and its files. A running job stops within a step first."""
         with self._changed:
             self.cancel(owner, job_id)
-            self._destroy(self.find(owner, job_id))
+            self._delete_when_stopped(self.find(owner, job_id))
 
     def put_in_bin(self, owner: str, job_id: str) -> None:
         """Stop a job and hide it. It keeps its files, and can be restored for a week."""
@@ -227,8 +226,8 @@ class JobQueue:
     def binned(self, owner: str) -> list[JobView[Message]]:
         """Return the jobs in an owner's bin, the last to be put there first."""
         with self._changed:
-            own = [job for job in self._jobs.values() if job.is_in_bin_of(owner)]
-            return [job.view(None) for job in sorted(own, key=lambda job: -(job.binned or 0))]
+            jobs = [job for job in self._jobs.values() if job.is_in_bin_of(owner)]
+            return [job.view(None) for job in sorted(jobs, key=lambda job: -(job.binned or 0))]
 
     def restore(self, owner: str, job_id: str) -> None:
         """Take a job out of the bin."""
@@ -242,7 +241,7 @@ class JobQueue:
     def empty_bin(self, owner: str) -> None:
         with self._changed:
             for job in [job for job in self._jobs.values() if job.is_in_bin_of(owner)]:
-                self._destroy(job)
+                self._delete_when_stopped(job)
 
     def tidy(self, keep: Keep, now: float) -> None:
         """Delete old files and jobs, and what has lain in the bin for a week.
@@ -251,27 +250,29 @@ class JobQueue:
             now: seconds since 1970.
         """
         with self._changed:
-            for job in [x for x in self._jobs.values() if x.binned and x.binned < now - _IN_BIN]:
-                self._destroy(job)
+            for job in [
+                x for x in self._jobs.values() if x.binned and x.binned < now - _BIN_SECONDS
+            ]:
+                self._delete_when_stopped(job)
         if keep.jobs is not None:
-            before = now - _DAY * keep.jobs
+            before = now - _DAY_SECONDS * keep.jobs
             with self._changed:
                 for job in [job for job in self._jobs.values() if job.ended]:
                     # a ticket is written when its state changes
                     if (job.folder / TICKET).stat().st_mtime < before:
-                        self._destroy(job)
+                        self._delete_when_stopped(job)
         if keep.files is not None:
-            before = now - _DAY * keep.files
-            needed = self.needed()
-            for folder in own_folders(self.folder, "owners/*/files/*"):
-                if folder.name not in needed and last_used(folder) < before:
+            before = now - _DAY_SECONDS * keep.files
+            in_use = self.files_in_use()
+            for folder in id_folders(self.folder, "owners/*/files/*"):
+                if folder.name not in in_use and last_used(folder) < before:
                     delete_upload(folder)
-            for frames in own_folders(self.folder, "owners/*/plays/*"):
+            for frames in id_folders(self.folder, "owners/*/plays/*"):
                 if last_used(frames) < before:
-                    delete_own(frames, PLAYED)
-            for film in self.folder.glob("owners/*/*/*.mp4"):  # those of jobs lie deeper
-                if last_used(film) < before:
-                    delete_own(film, OVERLAY)
+                    delete_own(frames, PREVIEW_FILES)
+            for overlay in self.folder.glob("owners/*/*/*.mp4"):  # those of jobs lie deeper
+                if last_used(overlay) < before:
+                    delete_own(overlay, OVERLAY_FILE)
 
     def _keep_tidy(self, keep: Keep) -> None:
         """Tidy now and every hour, until the server closes."""
@@ -284,7 +285,7 @@ class JobQueue:
             with self._changed:
                 closing = self._changed.wait_for(lambda: self._closing, _TIDY_SECONDS)
 
-    def needed(self) -> set[str]:
+    def files_in_use(self) -> set[str]:
         """Return the ids of all files that jobs use, whatever their state."""
         with self._changed:
             return {name for job in self._jobs.values() for name in job.shown.form.files}
@@ -300,45 +301,47 @@ class JobQueue:
             raise BusyError("too many edits wait here already; try again later")
 
     def _enqueue(self, job: LiveJob) -> None:
-        job.stop = False
+        job.must_stop = False
         self._waiting.append(job)
         self._waiting.sort(key=lambda waiting: not waiting.is_preview)
         self._announce(*self._waiting)
 
     def _place(self, job: LiveJob) -> int | None:
+        """Return a job's place in the queue, from 1, or None if it waits for no other job."""
         if job not in self._waiting:
             return 1 if job.shown.state == "queued" else None  # paused for previews
         place = self._waiting.index(job) + 1
-        alone = place == 1 and all(j.shown.state != "running" for j in self._jobs.values())
-        return None if alone else place  # it only waits for the models
+        is_next = place == 1 and all(j.shown.state != "running" for j in self._jobs.values())
+        return None if is_next else place  # it only waits for the models
 
     def _announce(self, *jobs: LiveJob) -> None:
         for job in jobs:
             job.announce(self._place(job))
         self._changed.notify_all()
 
-    def _rest(self, job: LiveJob, **changes: object) -> None:
+    def _change_state(self, job: LiveJob, **changes: object) -> None:
+        """Save a job's new state, and announce it even if it cannot be saved."""
         try:
             job.update(**changes)
         finally:
             self._announce(job, *self._waiting)
 
-    def _destroy(self, job: LiveJob) -> None:
+    def _delete_when_stopped(self, job: LiveJob) -> None:
         """Delete a job now, or once it has stopped."""
-        job.gone = True
+        job.is_deleted = True
         if job.ended:
-            self._drop(job)
+            self._delete_files(job)
 
-    def _drop(self, job: LiveJob) -> None:
+    def _delete_files(self, job: LiveJob) -> None:
         self._jobs.pop(job.shown.id, None)
         for work in job.folder.glob(f"{WORK}*/"):  # with those that were set aside
             with suppress(SoundiniError, OSError):
                 delete_job(work)
-        delete_own(job.folder, _FILES)
+        delete_own(job.folder, _JOB_FILES)
 
     def _work(self) -> None:
         with self._changed:
-            self._changed.wait_for(lambda: self._waiting or self._wanted or self._closing)
+            self._changed.wait_for(lambda: self._waiting or self._is_preload_asked or self._closing)
             if self._closing:
                 return
         self._load()
@@ -371,14 +374,14 @@ class JobQueue:
         The edit stays in memory meanwhile, because one that was stopped would draw its frames again.
         """
         with self._changed:
-            if job.stop or not self._preview_waits():
+            if job.must_stop or not self._preview_waits():
                 return False
-            job.is_unbroken = False
-            self._rest(job, state="queued")
-        while not job.stop and self._run_next(only_preview=True):
+            job.is_uninterrupted = False
+            self._change_state(job, state="queued")
+        while not job.must_stop and self._run_next(only_preview=True):
             pass
         with self._changed:
-            self._rest(job, state="running")
+            self._change_state(job, state="running")
         return True
 
     def _run(self, job: LiveJob) -> None:
@@ -386,15 +389,15 @@ class JobQueue:
         field = ""
         began = time.monotonic()
         try:
-            with closing(self._do(job)) as events:
+            with closing(self._run_job(job)) as events:
                 for event in events:
                     with self._changed:
-                        if job.take(event):
+                        if job.record(event):
                             self._announce(job)
-                    had_turn = not job.is_preview and time.monotonic() - began >= TURN
+                    had_turn = not job.is_preview and time.monotonic() - began >= MIN_TURN_SECONDS
                     if had_turn and self._pause_for_previews(job):
                         began = time.monotonic()
-                    if job.stop or self._closing:
+                    if job.must_stop or self._closing:
                         break
         except SoundiniError as problem:
             error = problem.message
@@ -404,12 +407,12 @@ class JobQueue:
             text = " ".join(str(problem).split())
             error = Message("{kind}: {why}", {"kind": type(problem).__name__, "why": text})
         with self._changed:
-            job.preview, job.playable = None, []
-            if job.gone:
-                self._drop(job)
+            job.preview, job.finished_frames = None, []
+            if job.is_deleted:
+                self._delete_files(job)
             elif job.summary is not None:
-                self._rest(job, state="done", summary=job.summary)
+                self._change_state(job, state="done", summary=job.summary)
             elif error != NO_ERROR:
-                self._rest(job, state="failed", error=error, field=field)
+                self._change_state(job, state="failed", error=error, field=field)
             else:
-                self._rest(job, state="cancelled" if job.stop else "interrupted")
+                self._change_state(job, state="cancelled" if job.must_stop else "interrupted")

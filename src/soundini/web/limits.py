@@ -1,17 +1,10 @@
-"""The server's limits, and the errors raised when they are exceeded or a file is missing."""
-
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
-from pathlib import Path, PurePath
-from typing import Any
+"""The limits that the server sets on uploads, edits and requests. ``soundini web --set`` changes them."""
 
 from pydantic import Field
 
 from soundini.config.section import Section
-from soundini.errors import ConfigError, MaskError, MediaError, Message, SoundiniError, UnheardError
 
 MIB = 2**20
-_ABOUT = "about_field"
 
 
 class Limits(Section):
@@ -26,9 +19,9 @@ class Limits(Section):
     recipe_mib: float = Field(default=512, gt=0, le=65536)
     """MiB of a recipe that is uploaded, or of a video that carries one."""
     side: int = Field(default=4096, ge=16, le=8192)
-    """Pixels of a picture's longer side."""
+    """Pixels of the longer side of a frame or a mask."""
     pixels: int = Field(default=4096 * 2304, ge=256)
-    """Pixels of a picture."""
+    """Pixels of a frame or a mask."""
     video_seconds: float = Field(default=600, gt=0)
     """Seconds of a video."""
     sound_seconds: float = Field(default=600, gt=0)
@@ -94,64 +87,3 @@ OWN_MACHINE = Limits(
     burst=10_000,
 )
 """Limits of a server without a password, which only its own machine can open. They are far above what a clip needs."""
-
-
-class MissingError(ConfigError):
-    """The file or job does not exist, or belongs to somebody else."""
-
-
-class BusyError(ConfigError):
-    """Too many edits are waiting."""
-
-
-class TooLargeError(MediaError):
-    """A file is too large, or the storage is full."""
-
-
-@contextmanager
-def about(field: str) -> Iterator[None]:
-    """Mark errors raised inside as being about a field of :class:`~soundini.web.form.EditForm`. The innermost call counts."""
-    try:
-        yield
-    except SoundiniError as error:
-        if not field_of(error):
-            setattr(error, _ABOUT, field)
-        raise
-
-
-def field_of(error: BaseException) -> str:
-    """Return the field that an error is about, or an empty text."""
-    known = {MaskError: "masks", UnheardError: "sound"}
-    kinds = (name for kind, name in known.items() if isinstance(error, kind))
-    return getattr(error, _ABOUT, "") or next(kinds, "")
-
-
-@contextmanager
-def in_labels(labels: Mapping[Path, str]) -> Iterator[None]:
-    """Replace the server's paths in errors by the visitor's names for the files.
-
-    Args:
-        labels: name of each path that an error may contain. A folder has "": it is removed from the paths of its files.
-    """
-    try:
-        yield
-    except SoundiniError as error:
-        renamed = type(error)(labelled(error.message, labels))
-        setattr(renamed, _ABOUT, field_of(error))
-        raise renamed from None
-
-
-def labelled(message: Message, labels: Mapping[Path, str]) -> Message:
-    """Replace the server's paths in a message by the visitor's names, see :func:`in_labels`."""
-
-    def name(value: Any) -> Any:
-        if not isinstance(value, PurePath):
-            return value
-        for path, label in labels.items():
-            if value == path:
-                return label or "the job"
-        folders = [folder for folder, label in labels.items() if not label]
-        inside = (value.relative_to(folder) for folder in folders if folder in value.parents)
-        return str(min(inside, key=lambda path: len(path.parts), default=value))
-
-    return message.map(name)

@@ -1,4 +1,7 @@
-"""A visitor's job: its progress, its events, and its ticket on disk."""
+"""One job of the server as it is held in memory: its state, its progress, and the numbered updates that clients stream.
+
+The job's *ticket* is the file ``ticket.json`` in its folder, from which the next server learns its form and state.
+"""
 
 import json
 import logging
@@ -32,7 +35,7 @@ from soundini.events import (
     StepDone,
 )
 from soundini.web.form import EditForm
-from soundini.web.phases import Phases
+from soundini.web.progress import Progress
 from soundini.web.uploads import ID
 from soundini.web.views import ENDED, JobView, SavedMessage, Summary
 
@@ -50,8 +53,8 @@ _NOT_SAVED = {"id", "scope", "eta_seconds", "queue_place", "share", *_RUNNING_FI
 
 
 @dataclass(frozen=True)
-class WindowShown:
-    """The next window begins.
+class PreviewPosition:
+    """Says where the previews of the following steps lie.
 
     Args:
         frame: number in the video of the frame that its previews show.
@@ -63,81 +66,79 @@ class WindowShown:
 
 
 @dataclass(frozen=True)
-class FramePlayable:
+class FinishedFrame:
     """A finished frame of a running job, by its number in the video, as a JPEG."""
 
-    frame: int
-    picture: bytes
+    number: int
+    jpeg: bytes
 
 
-JobStep = EditEvent | WindowShown | FramePlayable
+JobEvent = EditEvent | PreviewPosition | FinishedFrame
 """An event of a running job."""
-JobEvent = tuple[int, JobView[SavedMessage]]
-"""A number that rises with each event, and the job after it."""
+JobUpdate = tuple[int, JobView[SavedMessage]]
+"""A number that rises with each change of a job, and the job after that change."""
 
 
 @dataclass(eq=False)
 class LiveJob:
-    """A job; only touched under the queue's lock.
+    """A job in the queue. Only code that holds the queue's lock may change it.
 
     Args:
         shown: the job as its owner sees it, without its place in the queue and the time left. Its file is written when its
             state changes, not at every step. ``queued`` and ``running`` become ``interrupted`` when the next server reads them.
-        stop: whether it should stop within a step.
-        gone: whether it is deleted once it has stopped.
+        must_stop: whether it should stop within a step.
+        is_deleted: whether it is deleted once it has stopped.
         binned: when it was put in the bin, in seconds since 1970, or None.
         preview: the middle frame of the current window, or the frame drawn last, ``uint8 [H, W, 3]``.
-        playable: the frames that a running diffusion has finished.
+        finished_frames: the sampled frames that can be played while the job still runs.
         summary: the figures of the edit, once it is finished.
-        promised: the seconds that were estimated for a diffusion, or 0.
-        is_unbroken: whether it has run from its first step without a pause.
+        is_uninterrupted: whether it has run from its first step without a pause.
     """
 
     owner: str
     folder: Path
     shown: JobView[SavedMessage]
-    stop: bool = False
-    gone: bool = False
+    must_stop: bool = False
+    is_deleted: bool = False
     binned: float | None = None
     preview: np.ndarray | None = None
-    playable: list[FramePlayable] = field(default_factory=list)
+    finished_frames: list[FinishedFrame] = field(default_factory=list)
     summary: Summary[SavedMessage] | None = None
-    promised: float = 0.0
-    is_unbroken: bool = False
-    _place: WindowShown | None = None
-    _phases: Phases = field(default_factory=Phases)
-    _reported: float = 0.0
-    _end: EditDone | None = None
+    is_uninterrupted: bool = False
+    _preview_position: PreviewPosition | None = None
+    _progress: Progress = field(default_factory=Progress)
+    _masks_reported_at: float = 0.0
+    _edit_done: EditDone | None = None
     _last_event: int = 0
-    _events: deque[JobEvent] = field(default_factory=lambda: deque(maxlen=_MAX_EVENTS))
+    _events: deque[JobUpdate] = field(default_factory=lambda: deque(maxlen=_MAX_EVENTS))
 
     def begin(self) -> None:
         self.preview = None
         self.summary = None
-        self._place = None
-        self._phases = Phases()
-        self.is_unbroken = self.shown.step == 0
-        self.update(state="running", error=NO_ERROR, phase=self._phases.name)
+        self._preview_position = None
+        self._progress = Progress()
+        self.is_uninterrupted = self.shown.step == 0
+        self.update(state="running", error=NO_ERROR, phase=self._progress.phase)
 
-    def promise(self, seconds: float, copying: float) -> None:
-        """Record the estimated seconds of a sampled edit, of which ``copying`` go into writing its unedited frames."""
-        self.promised = seconds
-        self._phases.copying = min(1.0, copying / seconds) if seconds else 0.0
+    def set_estimate(self, seconds: float, copying_seconds: float) -> None:
+        """Record the estimated time of a sampled edit, and how much of it goes into writing unedited frames."""
+        self._progress.estimated_seconds = seconds
+        self._progress.copying_share = min(1.0, copying_seconds / seconds) if seconds else 0.0
 
-    def take(self, event: JobStep) -> bool:
+    def record(self, event: JobEvent) -> bool:
         """Record an event of the running edit, and return whether its owner should see a change."""
         changes: dict[str, object] = {}
-        self._phases.take(event)
+        self._progress.update(event)
         match event:
             case MaskMade():
                 if event.total is None or self._is_too_soon():
                     return False
                 changes = {"masks": min(1.0, event.frames / event.total)}
-            case FramePlayable():  # reported with the step that follows it
-                self.playable.append(event)
+            case FinishedFrame():  # reported with the step that follows it
+                self.finished_frames.append(event)
                 return False
-            case WindowShown():  # reported with the step that follows it
-                self._place = event
+            case PreviewPosition():  # reported with the step that follows it
+                self._preview_position = event
                 return False
             case MasksReady():
                 changes = {"steps": event.steps or event.frames}
@@ -146,25 +147,25 @@ class LiveJob:
             case StepDone():
                 self.preview = event.preview
                 changes = {"step": event.step, "steps": event.total, "losses": dict(event.losses)}
-                if (place := self._place) is not None:
+                if (place := self._preview_position) is not None:
                     changes |= {"preview_frame": place.frame, "preview_box": place.box}
             case EditDone():
-                self._end = event
+                self._edit_done = event
             case FileDone():
                 self.summary = self._summary_of(event)
             case _:
                 return False
-        share = max(self._phases.share, self.shown.share or 0)
-        changes |= {"phase": self._phases.name, "share": share}
-        changes |= {"frames_done": len(self.playable) or None}
+        share = max(self._progress.share, self.shown.share or 0)
+        changes |= {"phase": self._progress.phase, "share": share}
+        changes |= {"frames_done": len(self.finished_frames) or None}
         self.shown = self.shown.model_copy(update=changes)
         return True
 
     def _is_too_soon(self) -> bool:
-        """Let masks be reported a few times a second at most."""
-        if (now := time.monotonic()) - self._reported < _SECONDS_BETWEEN_MASKS:
+        """Return whether the progress of the masks was reported only a moment ago."""
+        if (now := time.monotonic()) - self._masks_reported_at < _SECONDS_BETWEEN_MASKS:
             return True
-        self._reported = now
+        self._masks_reported_at = now
         return False
 
     def update(self, **changes: object) -> None:
@@ -175,10 +176,10 @@ class LiveJob:
         write_record(self.folder / TICKET, json.dumps(ticket, indent=1))
 
     def is_of(self, owner: str) -> bool:
-        return self.owner == owner and not self.gone and self.binned is None
+        return self.owner == owner and not self.is_deleted and self.binned is None
 
     def is_in_bin_of(self, owner: str) -> bool:
-        return self.owner == owner and not self.gone and self.binned is not None
+        return self.owner == owner and not self.is_deleted and self.binned is not None
 
     @property
     def ended(self) -> bool:
@@ -195,7 +196,7 @@ class LiveJob:
         self._last_event += 1
         self._events.append((self._last_event, self.view(place)))
 
-    def news(self, after: int) -> list[JobEvent]:
+    def news(self, after: int) -> list[JobUpdate]:
         """Return the events after a number, or all if the number is from an earlier run of the server."""
         known = after if after <= self._last_event else 0
         return [event for event in self._events if event[0] > known]
@@ -203,16 +204,14 @@ class LiveJob:
     def view(self, place: int | None) -> JobView[SavedMessage]:
         """Return the job as its owner sees it, with its place in the queue, from 1."""
         is_running = self.shown.state == "running"
-        left = self._phases.seconds_left(self.promised) if is_running else None
+        left = self._progress.seconds_left() if is_running else None
         changes = {"queue_place": place, "eta_seconds": left}
         if is_running and self.shown.form.is_generated:
-            changes["share"] = max(
-                self.shown.share or 0, self._phases.share_by_clock(self.promised)
-            )
+            changes["share"] = max(self.shown.share or 0, self._progress.share_by_clock())
         return self.shown.model_copy(update=changes)
 
     def _summary_of(self, done: FileDone) -> Summary[SavedMessage]:
-        end = self._end
+        end = self._edit_done
         assert end is not None
         record = Record.read(done.recipe)
         warnings = (*self.shown.notes, *done.warnings, *dropped_notes(self.shown.dropped))
@@ -233,8 +232,10 @@ def job_of(owner: str, folder: Path, record: Mapping[str, Any]) -> LiveJob:
     """Return the job that a record describes. Missing fields are those of a new job."""
     form = EditForm.model_validate(record["form"])
     new = {"state": "queued", "step": 0, "steps": 0, "losses": {}, "error": "", "summary": None}
-    own = dict.fromkeys(_NOT_SAVED) | {"id": folder.name, "scope": form.scope}
-    return LiveJob(owner, folder, JobView[SavedMessage].model_validate({**new, **record, **own}))
+    unsaved = dict.fromkeys(_NOT_SAVED) | {"id": folder.name, "scope": form.scope}
+    return LiveJob(
+        owner, folder, JobView[SavedMessage].model_validate({**new, **record, **unsaved})
+    )
 
 
 def read_jobs(root: Path, models: str) -> list[LiveJob]:

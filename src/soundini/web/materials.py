@@ -1,4 +1,8 @@
-"""Keep the material that was sampled for a description, and paint it in other edits without sampling."""
+"""Store the material that a job sampled for a description, so that previews and later jobs paint it without sampling.
+
+A *material* is a texture, such as lava, that is painted on a region. It is sampled from words, or is one of the *ready* ones that
+ship with soundini.
+"""
 
 import io
 from collections.abc import Callable, Sequence
@@ -14,21 +18,22 @@ from soundini.editing.edit import FileEdit
 from soundini.errors import ConfigError
 from soundini.models.ready import FOLDER, ready_material
 from soundini.sampling.windows.store import FinishedWindow, RunningWindow
+from soundini.web.errors import MissingError
 from soundini.web.form import READY, EditForm
-from soundini.web.limits import MissingError
+from soundini.web.live_job import LiveJob
 
 if TYPE_CHECKING:
     from soundini.sampling.textures.sampler import TextureSampler
 
 MATERIAL = "material.npy"
-"""File in a job's folder with the latents of textures, of which the first is painted, or with none if the sound is drawn."""
+"""File in a job's folder with the latents of textures, of which the first is painted. It has none if an effect is drawn."""
 
 Materials = Sequence[Path | None]
 """The material of each sound of an edit, if it has one."""
 
 
 @dataclass(frozen=True)
-class MaterialKeeper:
+class MaterialStore:
     """A :class:`~soundini.sampling.windows.store.WindowStore` that writes the first material of an edit, and resumes nothing."""
 
     path: Path
@@ -38,15 +43,15 @@ class MaterialKeeper:
 
     def save(self, number: int, window: FinishedWindow | RunningWindow) -> None:
         if isinstance(window, FinishedWindow) and window.result.size and not self.path.exists():
-            self.keep(window.result)
+            self.write(window.result)
 
-    def keep(self, latents: np.ndarray) -> None:
+    def write(self, latents: np.ndarray) -> None:
         data = io.BytesIO()
         np.save(data, latents)
         write_whole(self.path, data.getvalue())
 
 
-def no_material() -> ConfigError:
+def _no_material() -> ConfigError:
     return ConfigError("the picture of this description is not here; make it first")
 
 
@@ -54,36 +59,38 @@ def with_materials(edit: FileEdit, materials: Materials) -> FileEdit:
     """Return the same edit, in which sounds paint the materials that they have."""
     passes = list(edit.passes)
     for number, path in enumerate(materials):
-        one = passes[number]
-        if path is None or one.sampler is None or one.painting is None:
+        sound_pass = passes[number]
+        if path is None or sound_pass.sampler is None or sound_pass.painting is None:
             continue
-        if path.parent == FOLDER:  # beside a sampled material, it was planned as one
-            passes[number] = one.with_ready_material()
+        if path.parent == FOLDER:  # a ready material that was planned as a sampled one
+            passes[number] = sound_pass.with_ready_material()
             continue
         if not (latents := np.load(path)).size:
-            raise no_material()
-        kept = cast("TextureSampler", one.sampler).made_of(latents[0])
-        passes[number] = replace(one, sampler=None, painting=replace(one.painting, materials=kept))
+            raise _no_material()
+        textures = cast("TextureSampler", sound_pass.sampler).made_of(latents[0])
+        passes[number] = replace(
+            sound_pass, sampler=None, painting=replace(sound_pass.painting, materials=textures)
+        )
     return replace(edit, passes=tuple(passes))
 
 
 def find_material(
-    form: EditForm, folder_of: Callable[[str], Path], *, is_needed: bool
+    form: EditForm, find_job: Callable[[str], LiveJob], *, is_required: bool
 ) -> Path | None:
-    """Return the file of the material that the form of one sound names, given the folder of each job.
+    """Return the file of the material that the form of one sound names, or None.
 
     Raises:
-        SoundiniError: it names one that is gone, or has a description without one that ``is_needed``.
+        SoundiniError: the material is gone, or it ``is_required`` and a description has none.
     """
-    if form.description is None or not (form.material or is_needed):
+    if form.description is None or not (form.material or is_required):
         return None
     with suppress(MissingError):
         is_ready = form.material == READY
         path = (
             ready_material(form.description).file
             if is_ready
-            else folder_of(form.material) / MATERIAL
+            else find_job(form.material).folder / MATERIAL
         )
         if path.is_file() and not form.generate:
             return path
-    raise no_material()
+    raise _no_material()

@@ -1,4 +1,8 @@
-"""Follow the objects that visitors click, and tell what is known of them meanwhile."""
+"""Track the objects that visitors click, and expose the mattes that are ready, so that previews need not wait for the rest.
+
+*Marks* are the clicks and boxes that select an object, written as for ``--object``. A *trace* holds the mattes of one object in a
+range of frames. SAM tracks the object if it is installed, and its colours do otherwise.
+"""
 
 import threading
 from collections.abc import Callable, Iterator, Sequence
@@ -30,24 +34,24 @@ from soundini.scene.mattes import matte_source
 from soundini.scene.objects.edges import plain_matte
 from soundini.scene.objects.following import READ_SIDE, Followed, load_network, seeker_of
 from soundini.web.clicks import mark_for
-from soundini.web.latest import Latest
+from soundini.web.lru_cache import LruCache
 from soundini.web.views import Following
 
-_KEPT = 16
+_CACHE_SIZE = 16
 """Objects, and clicks on them, that are kept in memory."""
 
 
 @dataclass(eq=False)
 class Trace:
-    """What is known so far of an object in a part of a video. Frames have their numbers in the video.
+    """The mattes of an object, as far as it has been tracked. Frames have their numbers in the video.
 
     Args:
         size: height and width of its mattes.
-        is_exact: whether the network follows it.
+        is_exact: whether SAM tracks it.
         boxes: around the object, or None where it is not seen.
-        logits: return the logits of the frames in which it is seen.
-        folders: in which these are stored.
-        jumps: the stretches in which it may have changed to a look-alike.
+        logits: a function that loads the logits, for each frame in which it is seen.
+        folders: where the logits are stored.
+        jumps: the stretches in which it may have changed to a segment-alike.
     """
 
     info: VideoInfo
@@ -66,8 +70,8 @@ class Trace:
         return not all(folder.is_dir() for folder in self.folders)
 
     @property
-    def name(self) -> str:
-        """Changes whenever more is known."""
+    def version(self) -> str:
+        """A text that changes whenever more frames have been tracked. Caches use it as a key."""
         return f"{self.marks} {self.is_exact} {len(self.boxes)} {self.is_done}"
 
     def matte(self, frame: int) -> np.ndarray:
@@ -91,14 +95,14 @@ class Trace:
             boxes = [bounds(masks[row]) for row in range(len(frames))]
         return masks, boxes
 
-    def view(self, share: float) -> Following:
+    def progress(self, share: float) -> Following:
         _, first, stop = self.key
-        known = {n: box for n, box in dict(self.boxes).items() if first <= n < (stop or n + 1)}
+        boxes = {n: box for n, box in dict(self.boxes).items() if first <= n < (stop or n + 1)}
         shortest = SHORTEST_LOSS * self.info.frame_rate
-        lost = _runs([frame for frame, box in known.items() if box is None])
+        lost = _runs([frame for frame, box in boxes.items() if box is None])
         return Following(
             share=share,
-            followed=_runs([*known]),
+            followed=_runs([*boxes]),
             lost=tuple(run for run in lost if run[1] - run[0] >= shortest),
             jumps=tuple((frames.start, frames.stop) for frames in self.jumps),
         )
@@ -141,17 +145,19 @@ class Objects:
         self._device = device
         self._picking = threading.Lock()
         self._following = threading.Lock()
-        self._picks = Latest[tuple[np.ndarray, np.ndarray]](_KEPT)
-        self._traces = Latest[Trace](_KEPT)
+        self._picks = LruCache[tuple[np.ndarray, np.ndarray]](_CACHE_SIZE)
+        self._traces = LruCache[Trace](_CACHE_SIZE)
 
     def trace(self, info: VideoInfo, key: FootageKey, marks: str) -> Trace:
-        """Return what is known of an object: at least where it is in the frames of its marks."""
+        """Return the trace of an object. A new one has mattes at least in the frames of its marks."""
         is_exact = load_network() is not None
 
         def begin() -> Trace:
             size = size_within((info.height, info.width), self._side)
             trace = Trace(info, key, marks, size, is_exact)
-            for other in self._traces:  # of another part, which serves until this one is followed
+            for (
+                other
+            ) in self._traces.items.values():  # other ranges serve until this one is tracked
                 if (other.key[0], other.marks, other.is_exact) == (key[0], marks, is_exact):
                     trace.boxes |= other.boxes
                     trace.logits |= other.logits
@@ -159,55 +165,57 @@ class Objects:
             parsed = parse_marks(marks, (info.height, info.width))[0]
             for frame in {mark.point.moment for mark in parsed}:
                 if isinstance(frame, int):
-                    own = [mark for mark in parsed if mark.point.moment == frame]
-                    logits = self._picked(info, frame, own)[1]
+                    frame_marks = [mark for mark in parsed if mark.point.moment == frame]
+                    logits = self._segment(info, frame, frame_marks)[1]
                     trace.add(frame, partial(np.asarray, logits))
             return trace
 
         with self._picking:
-            self._traces.drop(Trace.is_gone)
-            return self._traces.get((key, marks, is_exact), begin)
+            self._traces.evict(Trace.is_gone)
+            return self._traces.get_or_make((key, marks, is_exact), begin)
 
     def is_followed(self, key: FootageKey, marks: str) -> bool:
-        trace = self._traces.peek((key, marks, load_network() is not None))
+        trace = self._traces.items.get((key, marks, load_network() is not None))
         return trace is not None and trace.is_done and not trace.is_gone()
 
     def mark_for(self, info: VideoInfo, marks: str) -> str | None:
         """Return the mark that the last of some marks means, see :func:`soundini.web.clicks.mark_for`."""
         size = info.height, info.width
 
-        def look(text: str) -> tuple[np.ndarray, np.ndarray]:
-            own = parse_marks(text, size)[0]
-            picture, logits = self._picked(info, int(own[0].point.moment or 0), own)
-            return picture, plain_matte(logits, (picture.shape[0], picture.shape[1])) > 0.5
+        def segment(text: str) -> tuple[np.ndarray, np.ndarray]:
+            frame_marks = parse_marks(text, size)[0]
+            rgb, logits = self._segment(info, int(frame_marks[0].point.moment or 0), frame_marks)
+            return rgb, plain_matte(logits, (rgb.shape[0], rgb.shape[1])) > 0.5
 
         parsed = parse_marks(marks, size)[0]
         if not parsed or not isinstance(parsed[-1].point.moment, int):
             raise ConfigError("click the object that is to be followed first")
         earlier = (mark for mark in parsed[:-1] if mark.adds and isinstance(mark.point.moment, int))
         with self._picking:
-            # Of an object that was named in another way, the click is all that is known.
-            return mark_for(parsed[-1], next(earlier, parsed[-1] if ";" in marks else None), look)
+            # If no earlier mark is a click, the last click stands in for the first.
+            return mark_for(
+                parsed[-1], next(earlier, parsed[-1] if ";" in marks else None), segment
+            )
 
-    def _picked(
+    def _segment(
         self, info: VideoInfo, frame: int, marks: Sequence[Mark]
     ) -> tuple[np.ndarray, np.ndarray]:
-        """Return a frame, and the logits of what its marks name."""
+        """Return a frame, and the logits of what the marks select in it."""
         network = load_network(self._device)
         prompts = tuple(mark.prompt(0) for mark in marks)
 
         def pick() -> tuple[np.ndarray, np.ndarray]:
             with open_again(info, side=READ_SIDE) as reader:
-                pictures = [each.rgb for each in reader.frames(frame, frame + 1)]
-            if not pictures or not any(prompt.adds for prompt in prompts):
+                frames = [decoded.rgb for decoded in reader.frames(frame, frame + 1)]
+            if not frames or not any(prompt.adds for prompt in prompts):
                 return np.zeros((1, 1, 3), np.uint8), np.full((1, 1), -np.inf, np.float32)
             seeker = seeker_of(network, matte_source(self._models).parts)
-            return pictures[0], seeker.pick(pictures[0], prompts).logits
+            return frames[0], seeker.pick(frames[0], prompts).logits
 
-        return self._picks.get((info.path, frame, prompts, network is None), pick)
+        return self._picks.get_or_make((info.path, frame, prompts, network is None), pick)
 
     def follow(self, trace: Trace, footage: Footage) -> Iterator[Following]:
-        """Follow an object through its part, unless that was done. Stop iterating to cancel; what is done is kept."""
+        """Track an object through its range of frames, unless that was done. Stop iterating to cancel; what is done is kept."""
         info = trace.info
         shots: dict[range, Followed] = {}
         added: set[int] = set()
@@ -222,30 +230,32 @@ class Objects:
                         added.add(frames[row])
             return len(added) > count
 
-        def begun(rows: range, followed: Followed) -> None:
+        def on_shot(rows: range, followed: Followed) -> None:
             shots[footage.frames[rows.start : rows.stop]] = followed
 
         reader = footage_reader(info, *trace.key[1:], self._models, footage)
         size = info.height, info.width
-        with closing(following_marks(trace.marks, reader, size, self._device, [], begun)) as steps:
+        with closing(
+            following_marks(trace.marks, reader, size, self._device, [], on_shot)
+        ) as steps:
             while not trace.is_done:
                 with self._following:  # all visitors together follow one object at a time
                     step = next(steps, None)
                 if add_stored() and step is not None and step.total:
-                    yield trace.view(min(0.99, step.frames / step.total))
+                    yield trace.progress(min(0.99, step.frames / step.total))
                 if step is None:
                     trace.jumps = _jumps(shots, footage)
                     _finish(trace, footage, added)
-        yield trace.view(1.0)
+        yield trace.progress(1.0)
 
 
 def _jumps(shots: dict[range, Followed], footage: Footage) -> tuple[range, ...]:
-    rows = [footage.frames.index(frames[n]) for frames, own in shots.items() for n in own.jumps()]
+    rows = [footage.frames.index(frames[n]) for frames, shot in shots.items() for n in shot.jumps()]
     return tuple(footage.frames[span.start : span.stop] for span in jump_spans(rows, footage))
 
 
 def _finish(trace: Trace, footage: Footage, followed: set[int]) -> None:
-    """Add the frames that are not followed: those of a photograph's film, and of shots without a mark."""
+    """Add the frames that need no tracking: those of a photograph, and of shots without a mark."""
     first = footage.frames[0]
     logits = trace.logits.get(first) if footage.is_still else None
     box = logits and trace.boxes[first]

@@ -1,4 +1,7 @@
-"""The sheet with a sample of each picture of the table of sounds. ``bench/picture_sheet.py`` writes it."""
+"""Describe the sprite sheet from which the page's picker shows a sample of each sound's picture, such as a sea or a meadow.
+
+``bench/picture_sheet.py`` writes the sheet.
+"""
 
 import hashlib
 from pathlib import Path
@@ -6,10 +9,12 @@ from pathlib import Path
 from soundini.sound.hearing.pictures import table_pictures
 
 SHEET = Path(__file__).with_name("page") / "assets" / "pictures.webp"
-SIDE, COLUMNS = 96, 12
-"""Pixels of a sample, and samples in a row. They are in the order of the table."""
+SIDE = 96
+"""Pixels of a sample's side."""
+COLUMNS = 12
+"""Samples in a row. They are in the order of the table of sounds."""
 
 
 def fingerprint() -> str:
-    """Name the pictures and their order. The sheet carries this name, so that a test notices when it is out of date."""
+    """Hash the pictures and their order. The sheet carries this hash, so that a test notices when it is out of date."""
     return hashlib.sha256("\n".join(each.phrase for each in table_pictures()).encode()).hexdigest()

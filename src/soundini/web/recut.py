@@ -1,4 +1,7 @@
-"""Write a generated film again, shorter or with another mix of its sounds, without sampling it again."""
+"""Write the result of a finished job again, shorter or with another mix of its sounds, without sampling anything.
+
+A form asks for such a *recut* by its field ``film``, which names that job.
+"""
 
 from collections.abc import Generator, Iterable
 from dataclasses import dataclass, fields, replace
@@ -19,19 +22,20 @@ from soundini.media.video import Video
 from soundini.models.config import EMBEDDED
 from soundini.sampling.windows.store import WindowStore
 from soundini.sound.track.timeline import presence
+from soundini.web.form import changed_by_sound
 
 
-def under_bars(edit: FileEdit) -> np.ndarray:
-    """Return 1 for each frame in which a sound of an edit is there, and 0 for the others. It fades at the end of a bar."""
-    return np.max([presence(one.driver.during, one.driver.times, 0) for one in edit.passes], 0)
+def sound_presence(edit: FileEdit) -> np.ndarray:
+    """Return 1 for each frame within the ``during`` of any sound, and 0 for the others, with a fade at the end."""
+    return np.max([presence(x.driver.during, x.driver.times, 0) for x in edit.passes], 0)
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
 class Recut(FileEdit):
-    """An edit that copies the frames ``kept`` from a finished film, where a sound plays, and makes the soundtrack anew."""
+    """An edit that copies ``rows`` from the finished video ``film`` wherever a sound acts, and makes the soundtrack anew."""
 
     film: Path
-    kept: range
+    rows: range
 
     @property
     def warnings(self) -> tuple[Message, ...]:
@@ -41,30 +45,29 @@ class Recut(FileEdit):
         self, frames: Iterable[np.ndarray], store: WindowStore | None = None
     ) -> Generator[EditEvent]:
         with Video(self.film) as reader:
-            edited = reader.frames(self.kept.start, self.kept.stop)
-            shown = under_bars(self)
+            edited = reader.frames(self.rows.start, self.rows.stop)
+            alpha = sound_presence(self)
             for index, (source, frame) in enumerate(zip(frames, edited, strict=True)):
-                share = float(shown[index])
+                share = float(alpha[index])
                 yield FrameDone(index, cv2.addWeighted(frame.rgb, share, source, 1 - share, 0))
-        yield EditDone(len(self.kept), 0.0, None, {}, None, None)
+        yield EditDone(len(self.rows), 0.0, None, {}, None, None)
 
 
 def preparing_recut(
     request: EditRequest, film: Path, first: int, models: ModelCache
 ) -> Generator[MaskMade, None, Recut]:
-    """Prepare an edit that takes its frames from a film, which begins with frame ``first`` of the video."""
+    """Prepare an edit that takes its frames from a finished video, which begins with frame ``first`` of the source."""
     drawn = Recipe(method="drawn").replace(effect__name=next(iter(all_effects())))
     recipes = [drawn.model_copy(update={"sound": recipe.sound}) for recipe in request.recipes]
-    whole = {"mask": MaskRequest(whole_frame=True)}
-    also = tuple(more.model_copy(update=whole) for more in request.also)
-    plain = request.model_copy(update={**whole, "also": also, "models": EMBEDDED, "prior": ""})
-    plain = plain.with_recipes(recipes)
+    # Only the sounds matter, so the cheapest edit with the same sounds is planned.
+    plain = changed_by_sound(request, [{"mask": MaskRequest(whole_frame=True)}] * len(recipes))
+    plain = plain.model_copy(update={"models": EMBEDDED, "prior": ""}).with_recipes(recipes)
     edit = yield from preparing_edit(plain, models.open(plain))
-    kept = range(edit.frames[0] - first, edit.frames[-1] + 1 - first)
+    rows = range(edit.frames[0] - first, edit.frames[-1] + 1 - first)
     with Video(film) as reader:
         fits = (reader.info.width, reader.info.height) == (edit.info.width, edit.info.height)
-        if not fits or kept.start < 0 or kept.stop > len(reader):
+        if not fits or rows.start < 0 or rows.stop > len(reader):
             edit.close()
             raise ConfigError("this part is not in the generated film; generate it again")
-    same = {field.name: getattr(edit, field.name) for field in fields(edit)}
-    return replace(Recut(**same, film=film, kept=kept), request=request)
+    values = {field.name: getattr(edit, field.name) for field in fields(edit)}
+    return replace(Recut(**values, film=film, rows=rows), request=request)

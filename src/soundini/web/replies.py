@@ -1,9 +1,13 @@
-"""Build what routes answer with: errors, films, pictures, downloads and streams."""
+"""Build the responses of the routes: errors, videos, images, downloads and streams.
+
+``Owner`` and ``Language`` are the parameters by which a route gets the session and the translator of its request.
+"""
 
 import io
 import re
-from collections.abc import AsyncIterator, Callable, Generator, Mapping
+from collections.abc import AsyncIterator, Callable, Generator, Iterator, Mapping
 from contextlib import suppress
+from functools import partial
 from inspect import GEN_RUNNING, getgeneratorstate
 from pathlib import Path
 from typing import Annotated
@@ -18,9 +22,9 @@ from starlette.datastructures import Headers
 from starlette.types import Scope, Send
 
 from soundini.errors import Message, SoundiniError
-from soundini.web.limits import field_of
+from soundini.web.errors import field_of
+from soundini.web.limits import MIB
 from soundini.web.translation import Translator, translator_for
-from soundini.web.uploads import film_with
 
 LANGUAGES = ("en", "ko")
 """The first is the default."""
@@ -30,7 +34,7 @@ _SANDBOX = {
     "content-security-policy": "default-src 'none'; media-src 'self'; sandbox allow-same-origin",
     "cache-control": "private, no-cache",
 }
-"""Uploads are never run as a page. A film in its own tab can load itself only with ``allow-same-origin``."""
+"""Uploads are never run as a page. A video in its own tab can load itself only with ``allow-same-origin``."""
 _LONGEST_NAME = 80
 _MEDIA_TYPES = {
     b"\x89PNG": "image/png",
@@ -90,71 +94,81 @@ def problem_line(scope: Scope, error: SoundiniError) -> bytes:
     return bytes(problem_reply(scope, error.message, 400, field_of(error)).body) + b"\n"
 
 
-def session(request: Request) -> str:
-    """Return the session of a request, which the guard has checked."""
-    return request.state.owner
+async def _owner(request: Request) -> str:
+    return request.state.owner  # set by the guard
 
 
-def translator(request: Request) -> Translator:
+async def _translator(request: Request) -> Translator:
     return request_translator(request.scope)
 
 
-Owner = Annotated[str, Depends(session)]
-Language = Annotated[Translator, Depends(translator)]
+Owner = Annotated[str, Depends(_owner)]
+Language = Annotated[Translator, Depends(_translator)]
 
 
-def film_reply(path: Path, name: str = "", how: str = "inline") -> FileResponse:
-    """Answer with a film, to play (``inline``) or to save (``attachment``) under a name."""
+def file_reply(path: Path, name: str = "", disposition: str = "inline") -> FileResponse:
+    """Answer with a file that the server made, to show (``inline``) or to save (``attachment``) under a name."""
     named = f"{name}{path.suffix}" if name else None
-    return FileResponse(path, headers=_SANDBOX, filename=named, content_disposition_type=how)
+    return FileResponse(
+        path, headers=_SANDBOX, filename=named, content_disposition_type=disposition
+    )
 
 
-def saved_film_reply(path: Path, box: bytes, name: str) -> StreamingResponse:
-    """Answer with an MP4 to save, with a box appended to it."""
-    length = {"content-length": str(path.stat().st_size + len(box))}
-    headers = {**_SANDBOX, **_saved_as(f"{name}.mp4"), **length}
-    return StreamingResponse(film_with(path, box), media_type="video/mp4", headers=headers)
+def video_download_reply(path: Path, box: bytes, name: str) -> StreamingResponse:
+    """Answer with an MP4 to save, to which one more box is appended."""
+
+    def blocks() -> Iterator[bytes]:
+        with path.open("rb") as file:
+            yield from iter(partial(file.read, MIB), b"")
+        yield box
+
+    headers = download_headers(f"{name}.mp4")
+    headers["content-length"] = str(path.stat().st_size + len(box))
+    return StreamingResponse(blocks(), media_type="video/mp4", headers=headers)
 
 
-def recipe_reply(recipe: str, name: str) -> Response:
-    headers = {**_SANDBOX, **_saved_as(name)}
-    return Response(recipe, media_type="application/json", headers=headers)
-
-
-def _saved_as(name: str) -> dict[str, str]:
+def download_headers(name: str) -> dict[str, str]:
     quoted = quote(name)
     file_name = f'filename="{name}"' if quoted == name else f"filename*=utf-8''{quoted}"
-    return {"content-disposition": f"attachment; {file_name}"}
+    return _SANDBOX | {"content-disposition": f"attachment; {file_name}"}
 
 
-def name_for(label: str) -> str:
+def download_name(label: str) -> str:
     """Turn a job's label into the name of its files: ``sea.mp4 + fire.wav`` becomes ``sea-fire``."""
     stems = [re.sub(r"\.\w{2,5}$", "", part.strip()) for part in label.split(" + ")]
     kept = (re.sub(r"[^\w.-]+", "-", stem).strip("-.") for stem in stems)
     return "-".join(filter(None, kept))[:_LONGEST_NAME] or "edit"
 
 
-def picture_reply(picture: np.ndarray | bytes, kind: str = "PNG") -> Response:
-    """Answer with a PNG or JPEG of ``uint8 [H, W, 3]``, of grey ``[H, W]``, or with such a file's bytes."""
-    if not isinstance(picture, bytes):
+def image_reply(image: np.ndarray | bytes | None, kind: str = "PNG") -> Response:
+    """Answer with a PNG or JPEG of a ``uint8`` image, with such a file's bytes, or with status 204 for None."""
+    if image is None:
+        return Response(status_code=204)
+    if not isinstance(image, bytes):
         data = io.BytesIO()
-        Image.fromarray(picture).save(data, format=kind, compress_level=1, quality=80)
-        picture = data.getvalue()
-    return Response(picture, media_type=f"image/{kind.lower()}", headers=_SANDBOX)
+        Image.fromarray(image).save(data, format=kind, compress_level=1, quality=80)
+        image = data.getvalue()
+    return Response(image, media_type=f"image/{kind.lower()}", headers=_SANDBOX)
 
 
-def file_reply(path: Path) -> FileResponse:
-    """Answer with a visitor's file. A browser plays it if it can, and saves it otherwise."""
+def upload_reply(path: Path) -> FileResponse:
+    """Answer with a visitor's file. Only known media types are declared, so a browser saves anything else."""
     with path.open("rb") as file:
         head = file.read(16)
-    kinds = (kind for mark, kind in _MEDIA_TYPES.items() if mark in (head[: len(mark)], head[4:8]))
+    kinds = (
+        kind
+        for signature, kind in _MEDIA_TYPES.items()
+        if signature in (head[: len(signature)], head[4:8])
+    )
     kind = next(kinds, "application/octet-stream")
     return FileResponse(path, media_type=kind, headers=_SANDBOX)
 
 
 class _BreakingStream(StreamingResponse):
+    """Breaks its connection at an error of the edit, and does not log that error as a defect."""
+
     async def stream_response(self, send: Send) -> None:
-        with suppress(SoundiniError):  # no defect; an unfinished answer breaks its connection
+        with suppress(SoundiniError):
             await super().stream_response(send)
 
 
@@ -164,7 +178,7 @@ async def streamed_reply[Item](
     media_type: str,
     encode_problem: Callable[[SoundiniError], bytes] | None = None,
 ) -> StreamingResponse:
-    """Stream what a generator yields in other threads. It is closed with the connection.
+    """Stream the items of a generator, which runs in worker threads and is closed with the connection.
 
     Args:
         encode_problem: gives the end of a stream that fails after its status was sent. Without it, the connection breaks.

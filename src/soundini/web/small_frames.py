@@ -1,4 +1,7 @@
-"""Keep small copies of the frames of large videos. Decoding those takes as long as drawing, and more to get to a frame."""
+"""Cache small copies of the frames of large videos for the live preview.
+
+Decoding a large frame takes as long as drawing an effect on it, and seeking to one takes longer still.
+"""
 
 import threading
 from collections import OrderedDict
@@ -16,7 +19,7 @@ from soundini.media.video_info import VideoInfo
 from soundini.scene.tracking import FLOW_SIDE
 from soundini.web.limits import MIB
 
-_MOST_BYTES = 256 * MIB
+_MAX_BYTES = 256 * MIB
 _JPEG_QUALITY = 90
 
 
@@ -25,44 +28,43 @@ class SmallFrames:
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
-        self._pictures: OrderedDict[tuple[Path, int, int], np.ndarray] = OrderedDict()
+        self._jpegs: OrderedDict[tuple[Path, int, int], np.ndarray] = OrderedDict()
         self._bytes = 0
 
-    def keep(self, info: VideoInfo, number: int, rgb: np.ndarray, side: int = FLOW_SIDE) -> None:
-        """Keep a frame that was decoded with at most ``side`` pixels a side."""
+    def add(self, info: VideoInfo, number: int, rgb: np.ndarray, side: int = FLOW_SIDE) -> None:
+        """Cache a frame that was decoded with at most ``side`` pixels a side."""
         key = info.path, number, side
-        if not _is_large(info) or key in self._pictures:
+        if not _is_large(info) or key in self._jpegs:
             return
-        # OpenCV takes red for blue, and gives it back so.
-        picture = cv2.imencode(".jpg", rgb, (cv2.IMWRITE_JPEG_QUALITY, _JPEG_QUALITY))[1]
+        # OpenCV expects BGR, but the swap cancels out when the frame is decoded.
+        jpeg = cv2.imencode(".jpg", rgb, (cv2.IMWRITE_JPEG_QUALITY, _JPEG_QUALITY))[1]
         with self._lock:
-            if self._pictures.setdefault(key, picture) is picture:
-                self._bytes += picture.nbytes
-            while self._bytes > _MOST_BYTES:
-                self._bytes -= self._pictures.popitem(last=False)[1].nbytes
+            if self._jpegs.setdefault(key, jpeg) is jpeg:
+                self._bytes += jpeg.nbytes
+            while self._bytes > _MAX_BYTES:
+                self._bytes -= self._jpegs.popitem(last=False)[1].nbytes
 
     def fill(self, info: VideoInfo, numbers: range) -> Iterator[int]:
-        """Keep those of some frames that are not kept yet, and yield the number of each."""
-        missing = [n for n in numbers if (info.path, n, FLOW_SIDE) not in self._pictures]
-        if missing and _is_large(info) and self._bytes < _MOST_BYTES / 2:
-            yield from (
-                n for n, _ in zip(missing, self.read(info, missing, FLOW_SIDE), strict=True)
-            )
+        """Decode those of some frames that are not cached yet, and yield the number of each."""
+        missing = [n for n in numbers if (info.path, n, FLOW_SIDE) not in self._jpegs]
+        if missing and _is_large(info) and self._bytes < _MAX_BYTES / 2:
+            for number, _ in zip(missing, self.read(info, missing, FLOW_SIDE), strict=True):
+                yield number
 
     def read(
         self, info: VideoInfo, numbers: Sequence[int], side: int, times: Sequence[float] = ()
     ) -> Generator[np.ndarray]:
-        """Yield some frames, in rising order. From the first one that is not kept, they are decoded.
+        """Yield some frames, in rising order. From the first one that is not cached, they are decoded.
 
         Args:
             times: their seconds, if a frame close to each will do. That takes less than half the time.
         """
-        kept_side = max(side, FLOW_SIDE) if _is_large(info) else side
+        cached_side = max(side, FLOW_SIDE) if _is_large(info) else side
         height, width = size_within((info.height, info.width), side)
         done = 0
         for number in numbers:
-            picture = self._pictures.get((info.path, number, kept_side))
-            if picture is None or (rgb := cv2.imdecode(picture, cv2.IMREAD_COLOR)) is None:
+            jpeg = self._jpegs.get((info.path, number, cached_side))
+            if jpeg is None or (rgb := cv2.imdecode(jpeg, cv2.IMREAD_COLOR)) is None:
                 break
             yield shrink(rgb, (width, height))
             done += 1
@@ -72,9 +74,9 @@ class SmallFrames:
                     yield shrink(rgb, (width, height))
                     done += 1
         if missing := set(numbers[done:]):
-            with open_again(info, side=kept_side) as reader:
+            with open_again(info, side=cached_side) as reader:
                 for frame in reader.frames(numbers[done], numbers[-1] + 1):
-                    self.keep(info, frame.index, frame.rgb, kept_side)
+                    self.add(info, frame.index, frame.rgb, cached_side)
                     if frame.index in missing:
                         yield shrink(frame.rgb, (width, height))
 

@@ -14,12 +14,12 @@ from typing import Any
 from soundini.errors import Message, Option, is_list
 from soundini.web.views import JobView
 
-_FIRST = ord("가")
-_LAST = ord("힣")
+_FIRST_SYLLABLE = ord("가")
+_LAST_SYLLABLE = ord("힣")
 _FINALS = 28
-"""Hangul syllables of one beginning, by their final consonants; the first has none."""
+"""Unicode lists each Hangul syllable with so many final consonants in a row. Number 0 is no consonant."""
 _RIEUL = 8
-_DIGITS = {"0": 21, "1": _RIEUL, "3": 16, "6": 1, "7": _RIEUL, "8": _RIEUL}
+_DIGIT_FINALS = {"0": 21, "1": _RIEUL, "3": 16, "6": 1, "7": _RIEUL, "8": _RIEUL}
 """Final consonants of the digits' names: yeong, il, sam, yuk, chil, pal. The others have none."""
 PARTICLES = {
     "은(는)": ("은", "는"),
@@ -28,26 +28,26 @@ PARTICLES = {
     "(이)라는": ("이라는", "라는"),
     "(으)로": ("으로", "로"),
 }
-"""Forms after a consonant and after a vowel. The keys are used if the last sound is unknown."""
-LONGEST = 1000
+"""The Korean particles after a consonant and after a vowel. The keys are used if the last sound is unknown."""
+MAX_MESSAGE_CHARS = 1000
 """Maximum length of a message that is shown, in characters."""
-_LONGEST_VALUE = 160
+_MAX_VALUE_CHARS = 160
 """Maximum length of a value in it, in characters."""
 _FIELD = re.compile(rf"\{{([\w.]+)(?::(\w+))?\}}({'|'.join(map(re.escape, PARTICLES))})?")
-_LABELS = {"region.track": "mask.track", "keep": "object.stays", "add": "object.joins"}
+_OPTION_LABELS = {"region.track": "mask.track", "keep": "object.stays", "add": "object.joins"}
 """Texts of the page for options whose label is not ``look.NAME``."""
 
 
-def fitting(particle: str, before: str) -> str:
+def particle_after(particle: str, before: str) -> str:
     """Return the form of one of the Korean :data:`PARTICLES` that fits the last letter or digit of the text before it.
 
     Both forms are returned after letters other than Hangul, whose sound is unknown.
     """
     last = next((c for c in reversed(before) if c.isalnum()), "")
-    if last and _FIRST <= ord(last) <= _LAST:
-        final = (ord(last) - _FIRST) % _FINALS
+    if last and _FIRST_SYLLABLE <= ord(last) <= _LAST_SYLLABLE:
+        final = (ord(last) - _FIRST_SYLLABLE) % _FINALS
     elif last.isascii() and last.isdigit():
-        final = _DIGITS.get(last, 0)
+        final = _DIGIT_FINALS.get(last, 0)
     else:
         return particle
     consonant, vowel = PARTICLES[particle]
@@ -57,21 +57,23 @@ def fitting(particle: str, before: str) -> str:
 
 
 class Translator:
+    """Words messages in one language of the page, ``en`` or ``ko``."""
+
     def __init__(self, language: str) -> None:
         self._page: dict[str, str] = page_texts(language)
         table = page_texts(f"problems/{language}")
         self._unknown: str = table["unknown"]
-        self._between: str = table["between"]
+        self._separator: str = table["between"]
         self._sentences: dict[str, str] = table["messages"] | table["parts"]
         self._words: dict[str, str] = table["words"]
 
     def text(self, message: Message) -> str:
         """Translate a message. One that the table lacks stays English, after a sentence that says so."""
-        translated = self._translated(message)
+        translated = self._from_table(message)
         if translated is None:
             english = self._english(message)
             translated = self._unknown.format(message=english) if english else ""
-        return _cut(translated, LONGEST)
+        return _shorten(translated, MAX_MESSAGE_CHARS)
 
     def job(self, job: JobView[Message]) -> JobView[str]:
         """Translate the error and the warnings of a job."""
@@ -83,44 +85,49 @@ class Translator:
             fields["summary"] = {**dict(job.summary), "warnings": warnings}
         return JobView[str].model_validate(fields)
 
-    def _translated(self, message: Message) -> str | None:
+    def _from_table(self, message: Message) -> str | None:
         """Return the page's sentence for a message, or None if the table lacks it."""
         sentences = self._sentences
         sentence = sentences.get(str(message), sentences.get(message.template))
-        return None if sentence is None else self._filled(sentence, message)
+        return None if sentence is None else self._fill(sentence, message)
 
-    def _filled(self, sentence: str, message: Message) -> str:
+    def _fill(self, sentence: str, message: Message) -> str:
         shown = message.fields(self._option)
 
-        def value(name: str, how: str | None) -> str:
+        def value(name: str, modifier: str | None) -> str:
             if "." in name:
                 return self._page[name]
-            if how == "shell":
-                return _cut(shown[f"{name}:shell"], _LONGEST_VALUE)
+            if modifier == "shell":
+                return _shorten(shown[f"{name}:shell"], _MAX_VALUE_CHARS)
             content = message.values[name]
             text = shown.get(name, "")
             if isinstance(content, Message):
-                translated = self._translated(content)
+                translated = self._from_table(content)
                 return self._english(content) if translated is None else translated
             if is_list(content):
-                return self._between.join(map(self.text, content))
-            if how == "parts":
+                return self._separator.join(map(self.text, content))
+            if modifier == "parts":
                 names = re.split(", | or ", text)
                 return ", ".join(self._page.get(f"part.{name}", name) for name in names)
-            if how == "named":
-                return self._label(str(content)) or _cut(text, _LONGEST_VALUE)
-            return _cut(self._words.get(text, text) if how == "said" else text, _LONGEST_VALUE)
+            if modifier == "named":
+                return self._label(str(content)) or _shorten(text, _MAX_VALUE_CHARS)
+            return _shorten(
+                self._words.get(text, text) if modifier == "said" else text, _MAX_VALUE_CHARS
+            )
 
-        def put(field: re.Match[str]) -> str:
-            name, how, particle = field.groups()
-            text = value(name, how)
-            return text + fitting(particle, text) if particle else text
+        def fill_field(field: re.Match[str]) -> str:
+            name, modifier, particle = field.groups()
+            text = value(name, modifier)
+            return text + particle_after(particle, text) if particle else text
 
-        return _FIELD.sub(put, sentence)
+        return _FIELD.sub(fill_field, sentence)
 
     def _english(self, message: Message) -> str:
+        """Return a message as it was written, with long values shortened."""
         plain = int | float | Option
-        cut = message.map(lambda v: v if isinstance(v, plain) else _cut(str(v), _LONGEST_VALUE))
+        cut = message.map(
+            lambda v: v if isinstance(v, plain) else _shorten(str(v), _MAX_VALUE_CHARS)
+        )
         return cut.text(self._option)
 
     def _option(self, option: Option) -> str:
@@ -128,7 +135,7 @@ class Translator:
         return f"“{label}”" if label else str(option)
 
     def _label(self, name: str) -> str | None:
-        return self._page.get(_LABELS.get(name, f"look.{name}"))
+        return self._page.get(_OPTION_LABELS.get(name, f"look.{name}"))
 
 
 @cache
@@ -142,5 +149,5 @@ def page_texts(name: str) -> dict[str, Any]:
     return json.loads(file.read_text(encoding="utf-8"))
 
 
-def _cut(text: str, most: int) -> str:
+def _shorten(text: str, most: int) -> str:
     return text if len(text) <= most else text[: most - 1] + "…"

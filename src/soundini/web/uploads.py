@@ -1,4 +1,8 @@
-"""Files that visitors upload. Each is checked, and stored whole with a record or not at all."""
+"""Store the files that visitors upload, and enforce the limits on them.
+
+An upload is written to ``incoming/``, checked by decoding it, and then moved to ``owners/OWNER/files/ID/`` beside a record. So it
+is stored whole or not at all. Its *label* is the visitor's name for it, which is shown but never used as a path.
+"""
 
 import hashlib
 import io
@@ -12,19 +16,17 @@ import unicodedata
 from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager, suppress
 from fractions import Fraction
-from itertools import islice
+from functools import lru_cache
 from pathlib import Path
 from typing import Any, BinaryIO
-from uuid import UUID
 
 from filelock import FileLock
 from pydantic import ConfigDict, Field
 
 from soundini.base import store
 from soundini.base.files import delete_own, rename_over, take_lock, write_durably, writing
-from soundini.base.settings_files import MAX_JSON, read_json
+from soundini.base.settings_files import read_json
 from soundini.errors import ConfigError, MediaError, Message
-from soundini.media.containers import boxes, read_at
 from soundini.media.decoding import decode
 from soundini.media.photograph import Photograph, is_photograph
 from soundini.media.sound import load_sound, require_audible
@@ -32,36 +34,36 @@ from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo
 from soundini.scene.masks.masks import read_mask_image
 from soundini.scene.masks.pictures import picture_size
-from soundini.web.limits import MIB, Limits, MissingError, TooLargeError, in_labels
+from soundini.web.errors import MissingError, TooLargeError, hiding_paths
+from soundini.web.exported import is_json, recipe_inside
+from soundini.web.limits import MIB, Limits
 from soundini.web.views import FileKind, FileView, VideoFacts
 
-_BOX = b"uuid" + UUID("5b3f9c0e-6a41-4d0c-9f7e-2c8a51d0e6b4").bytes
-"""Type of the MP4 box that contains a recipe. ISO/IEC 14496-12 reserves ``uuid`` for such extensions."""
-_MAX_BOXES = 1000
 ID = re.compile("[0-9a-f]{32}")
-CONTENTS: dict[FileKind, str] = {
+FILE_NAMES: dict[FileKind, str] = {
     "video": "video.upload",
     "sound": "sound.upload",
     "mask": "mask.upload.png",  # masks are known by their suffix
     "recipe": "recipe.upload",
 }
-_ABOUT = "about.json"
+_RECORD = "about.json"
 SYNTHESIS = "synthesis.json"
-_UPLOADED = r"(about|synthesis)\.json|\w+\.upload(\.png)?|view\.(mp4|wav)|\d+x\d+\.png"
-_INCOMING = {
-    ID.pattern: _UPLOADED,
+_UPLOAD_FILES = r"(about|synthesis)\.json|\w+\.upload(\.png)?|view\.(mp4|wav)|\d+x\d+\.png"
+_LEFTOVERS = {
+    ID.pattern: _UPLOAD_FILES,
     r"tmp[a-z0-9_]{8}": r"\d+\.jpg|mask-\d+\.png|still\.mp4|.+ \(synthetic\)\.wav",
 }
 """The folders that a killed server leaves unfinished, and their files."""
-PLAYED = r"frames|\d+\.((rough\.)?jpg|\d+)"
-"""The files in a folder of played frames."""
-OVERLAY = rf"{ID.pattern}\.mp4"
-_BLOCK = 2**20
+PREVIEW_FILES = r"frames|\d+\.((rough\.)?jpg|\d+)"
+"""The files in the folder of a live preview."""
+OVERLAY_FILE = rf"{ID.pattern}\.mp4"
 _MAX_LABEL_CHARS = 120
 _IN_USE_SECONDS = 3600.0
 """Seconds after its last use in which an upload may still be shown on somebody's page."""
+_EVEN_TOLERANCE_SECONDS = 0.001
+"""Error that evenly spaced frames may have, as in files that count milliseconds."""
 _PHOTOGRAPH_SECONDS = 1200
-"""Longest film of a photograph, unless the limit of videos is lower."""
+"""Longest video that is made of a photograph, unless the limit of videos is lower."""
 _MAX_SAMPLE_RATE = 192_000
 """Maximum sample rate of a sound. Otherwise a small file could become gigabytes of silence."""
 
@@ -75,32 +77,32 @@ class StoredFile(FileView):
     path: Path = Field(exclude=True)
 
 
-def _read(folder: Path) -> StoredFile:
+def _read_record(folder: Path) -> StoredFile:
     try:
-        about: dict[str, Any] = read_json(folder / _ABOUT)
-        location = {"id": folder.name, "path": folder / CONTENTS[about["kind"]]}
-        return StoredFile.model_validate(about | location)
+        record: dict[str, Any] = read_json(folder / _RECORD)
+        location = {"id": folder.name, "path": folder / FILE_NAMES[record["kind"]]}
+        return StoredFile.model_validate(record | location)
     except OSError, ValueError, KeyError, TypeError:
         raise ConfigError("this file is damaged here; upload it again") from None
 
 
 def last_used(path: Path) -> float:
-    """Return when an upload's folder or a film was last used, in seconds since 1970, or infinity if it is gone."""
-    about = path / _ABOUT
+    """Return when an upload's folder or an overlay was last used, in seconds since 1970, or infinity if it is gone."""
+    record = path / _RECORD
     try:
-        return (about if about.exists() else path).stat().st_mtime
+        return (record if record.exists() else path).stat().st_mtime
     except OSError:
         return math.inf
 
 
 def delete_upload(folder: Path) -> None:
     """Delete the folder of an upload, and what the store has of it."""
-    store.forget(folder / CONTENTS["video"])
-    delete_own(folder, _UPLOADED)
+    store.forget(folder / FILE_NAMES["video"])
+    delete_own(folder, _UPLOAD_FILES)
 
 
-def own_folders(root: Path, pattern: str = "*") -> list[Path]:
-    """List the folders that match a pattern and that the server named."""
+def id_folders(root: Path, pattern: str = "*") -> list[Path]:
+    """List the folders that match a pattern and are named by an id, so that nobody else's folder is touched."""
     return [path for path in root.glob(pattern) if ID.fullmatch(path.name)]
 
 
@@ -129,7 +131,7 @@ def clean_label(label: str, nameless: str = "unnamed") -> str:
 
 
 class Incoming:
-    """An upload, used as a context manager. It is deleted unless :meth:`finish` was called.
+    """An upload in progress, used as a context manager. It is deleted unless :meth:`finish` was called.
 
     Args:
         staging: folder of unfinished uploads.
@@ -150,14 +152,14 @@ class Incoming:
         self._staging = staging / secrets.token_hex(16)
         with writing(self._staging):
             self._staging.mkdir()
-            self._file = (self._staging / CONTENTS[kind]).open("xb")
+            self._file = (self._staging / FILE_NAMES[kind]).open("xb")
 
     def __enter__(self) -> Incoming:
         return self
 
     def __exit__(self, *_: object) -> None:
         self._file.close()
-        delete_own(self._staging, _UPLOADED)
+        delete_own(self._staging, _UPLOAD_FILES)
 
     def write(self, block: bytes) -> None:
         self.expect(self._size + len(block))
@@ -187,17 +189,17 @@ class Incoming:
         self._file.close()
         kept = self._folder / self._staging.name
         path = Path(self._file.name)
-        with in_labels({path: self._label}):
+        with hiding_paths({path: self._label}):
             facts = _CHECKS[self._kind](path, self._limits)
         stored = StoredFile(
             id=kept.name,
-            path=kept / CONTENTS[self._kind],
+            path=kept / FILE_NAMES[self._kind],
             kind=self._kind,
             label=self._label,
             sha256=self._hash.hexdigest(),
             facts=facts,
         )
-        write_durably(self._staging / _ABOUT, stored.model_dump_json().encode())
+        write_durably(self._staging / _RECORD, stored.model_dump_json().encode())
         self._folder.mkdir(parents=True, exist_ok=True)
         with writing(Path(self._label)):
             rename_over(self._staging, kept)
@@ -205,21 +207,29 @@ class Incoming:
 
 
 class Uploads:
-    """The uploaded files of all visitors. ``needed`` returns the ids of those that edits use."""
+    """The uploaded files of all visitors. ``files_in_use`` returns the ids of those that jobs need."""
 
-    def __init__(self, root: Path, limits: Limits, needed: Callable[[], Collection[str]]) -> None:
-        self._root = root
+    def __init__(
+        self, root: Path, limits: Limits, files_in_use: Callable[[], Collection[str]]
+    ) -> None:
+        self.root = root
         self._limits = limits
-        self._needed = needed
+        self._files_in_use = files_in_use
         self._incoming = root / "incoming"
         self._incoming.mkdir(parents=True, exist_ok=True)
-        for folder, files in _INCOMING.items():
+        for folder, files in _LEFTOVERS.items():
             for path in self._incoming.iterdir():
                 if re.fullmatch(folder, path.name) and path.is_dir():
                     delete_own(path, files)
 
-    def refuse_full(self) -> None:
-        if folder_bytes(self._root) >= self._limits.total_mib * MIB:
+    @contextmanager
+    def scratch_folder(self) -> Iterator[Path]:
+        """Yield a temporary folder. If the server is killed, the next one deletes it."""
+        with tempfile.TemporaryDirectory(dir=self._incoming) as folder:
+            yield Path(folder)
+
+    def refuse_if_full(self) -> None:
+        if folder_bytes(self.root) >= self._limits.total_mib * MIB:
             raise TooLargeError(
                 "there is no room for more here; delete files or jobs, and empty the bin"
             )
@@ -227,22 +237,17 @@ class Uploads:
     def begin(self, owner: str, kind: FileKind, label: str) -> Incoming:
         """Start an upload. If space is short, older files that no edit uses are deleted."""
         limits = self._limits
-        folder = owner_folder(self._root, owner) / "files"
-        files = {path: folder_bytes(path) for path in own_folders(folder)}
+        folder = owner_folder(self.root, owner) / "files"
+        files = {path: folder_bytes(path) for path in id_folders(folder)}
         most = limits.storage_mib * MIB - limits.upload_bytes(kind)
 
-        def is_short() -> bool:
+        def lacks_room() -> bool:
             return len(files) >= limits.files or sum(files.values()) > most
 
-        if is_short():
-            needed = self._needed()
-            now = time.time()
+        if lacks_room():
+            in_use, idle_before = self._files_in_use(), time.time() - _IN_USE_SECONDS
             for path in sorted(files, key=last_used):
-                if (
-                    is_short()
-                    and path.name not in needed
-                    and now - last_used(path) > _IN_USE_SECONDS
-                ):
+                if lacks_room() and path.name not in in_use and last_used(path) < idle_before:
                     delete_upload(path)
                     del files[path]
         if len(files) >= limits.files:
@@ -252,7 +257,7 @@ class Uploads:
                 count=limits.files,
             )
         room = limits.storage_mib * MIB - sum(files.values())
-        room = min(room, limits.total_mib * MIB - folder_bytes(self._root))
+        room = min(room, limits.total_mib * MIB - folder_bytes(self.root))
         if room <= 0:
             raise TooLargeError(
                 "there is no room for more files here; delete files or jobs, and empty the bin"
@@ -261,7 +266,7 @@ class Uploads:
 
     def add(self, owner: str, kind: FileKind, stream: BinaryIO, label: str) -> StoredFile:
         with self.begin(owner, kind, label) as incoming:
-            while block := stream.read(_BLOCK):
+            while block := stream.read(MIB):
                 incoming.write(block)
             return incoming.finish()
 
@@ -271,7 +276,7 @@ class Uploads:
         return file_id or self.add(owner, kind, io.BytesIO(data), label).id
 
     def find(self, owner: str, file_id: str) -> StoredFile:
-        return _read(self._folder(owner, file_id))
+        return _read_record(self._folder(owner, file_id))
 
     def facts(self, owner: str, file_id: str) -> VideoFacts:
         facts = self.find(owner, file_id).facts
@@ -280,19 +285,25 @@ class Uploads:
         return facts
 
     def open(self, owner: str, file_id: str, side: int | None = None) -> Video:
-        """Open a video, or a photograph as its longest film, with at most so many pixels a side."""
+        """Open a video, or a photograph as its longest video, with at most so many pixels a side."""
         facts = self.facts(owner, file_id)
         path = self.find(owner, file_id).path
         if facts.is_photograph:
             return Photograph(path, facts.frames, side=side)
         return Video(path, side=side)
 
+    def frame_times(self, owner: str, file_id: str) -> tuple[float, ...]:
+        """Return the second at which each frame begins and the last one ends, or nothing if frames are evenly spaced."""
+        file, facts = self.find(owner, file_id), self.facts(owner, file_id)
+        with hiding_paths({file.path: file.label}):
+            return () if facts.is_photograph else _uneven_times(file.path, facts)
+
     def by_hash(self, owner: str, sha256: str, kind: FileKind) -> str | None:
         """Return the id of the owner's newest file with a hash, or None."""
-        folder = owner_folder(self._root, owner) / "files"
+        folder = owner_folder(self.root, owner) / "files"
         for path in sorted(folder.glob("*"), key=lambda path: -path.stat().st_mtime):
             with suppress(ConfigError):
-                file = _read(path)
+                file = _read_record(path)
                 if file.sha256 == sha256 and file.kind == kind:
                     return file.id
         return None
@@ -302,65 +313,27 @@ class Uploads:
         delete_upload(self._folder(owner, file_id))
 
     def _folder(self, owner: str, file_id: str) -> Path:
-        folder = owner_folder(self._root, owner) / "files" / file_id
-        if not ID.fullmatch(file_id) or not (folder / _ABOUT).is_file():
+        folder = owner_folder(self.root, owner) / "files" / file_id
+        if not ID.fullmatch(file_id) or not (folder / _RECORD).is_file():
             raise MissingError("there is no such file; upload it again")
         with suppress(OSError):
-            os.utime(folder / _ABOUT)
+            os.utime(folder / _RECORD)
         return folder
 
 
-def recipe_box(recipe: str) -> bytes:
-    """Return a recipe as a box for the end of an MP4, or no bytes if it is too long to be read again."""
-    content = _BOX + recipe.encode()
-    size = 4 + len(content)
-    return b"" if len(content) > MAX_JSON else size.to_bytes(4, "big") + content
+@lru_cache(8)
+def _uneven_times(path: Path, facts: VideoFacts) -> tuple[float, ...]:
+    with Video(path) as reader:
+        times, rate = [float(time) for time in reader.times()], facts.frame_rate
+    if all(abs(time - n / rate) <= _EVEN_TOLERANCE_SECONDS for n, time in enumerate(times)):
+        return ()
+    return *times, facts.seconds if facts.seconds > times[-1] else times[-1] + 1 / rate
 
 
-def film_with(path: Path, box: bytes) -> Iterator[bytes]:
-    with path.open("rb") as file:
-        while block := file.read(_BLOCK):
-            yield block
-    yield box
-
-
-def recipe_inside(path: Path) -> bytes | None:
-    """Read the recipe in an MP4, or return None if there is none."""
-    end = path.stat().st_size
-    with path.open("rb") as file:
-        for _, offset, size in islice(boxes(path), _MAX_BOXES):
-            if offset + size > end:
-                return None
-            file.seek(offset + 4)
-            if file.read(len(_BOX)) == _BOX and size - 4 - len(_BOX) <= MAX_JSON:
-                return file.read(size - 4 - len(_BOX))
-    return None
-
-
-@contextmanager
-def recipe_file(path: Path) -> Iterator[Path | None]:
-    """Yield a JSON file with the recipe, from a JSON file or an MP4, or None if the MP4 has none."""
-    if _is_json(path):
-        yield path
-        return
-    inside = recipe_inside(path)
-    if inside is None:
-        yield None
-        return
-    with tempfile.TemporaryDirectory() as folder:
-        copy = Path(folder) / path.name
-        copy.write_bytes(inside)
-        yield copy
-
-
-def _is_json(path: Path) -> bool:
-    return read_at(path, 0, 64).lstrip().startswith(b"{")
-
-
-def _video(path: Path, limits: Limits) -> VideoFacts:
+def _check_video(path: Path, limits: Limits) -> VideoFacts:
     video = Video(path)
     info = video.info
-    _check_picture(path, info.width, info.height, limits)
+    _check_size(path, info.width, info.height, limits)
     if info.duration is not None:
         _check_seconds(path, info.duration, limits.video_seconds, "video")
     frames = len(video)
@@ -372,11 +345,11 @@ def _video(path: Path, limits: Limits) -> VideoFacts:
     return _facts_of(info, frames, seconds)
 
 
-def _video_or_photograph(path: Path, limits: Limits) -> VideoFacts:
+def _check_video_or_photograph(path: Path, limits: Limits) -> VideoFacts:
     if not is_photograph(path):
-        return _video(path, limits)
+        return _check_video(path, limits)
     info = Photograph(path).info
-    _check_picture(path, info.width, info.height, limits)
+    _check_size(path, info.width, info.height, limits)
     frames = math.ceil(min(limits.video_seconds, _PHOTOGRAPH_SECONDS) * info.frame_rate)
     return _facts_of(info, frames, frames / info.frame_rate)
 
@@ -394,8 +367,8 @@ def _facts_of(info: VideoInfo, frames: int, seconds: Fraction) -> VideoFacts:
     )
 
 
-def _sound(path: Path, limits: Limits) -> None:
-    for block in decode(path):  # none is kept until all are known to be few
+def _check_sound(path: Path, limits: Limits) -> None:
+    for block in decode(path):  # streamed first, so that a huge sound is never held in memory
         if block.rate > _MAX_SAMPLE_RATE:
             raise MediaError(
                 "{file}: its sound has {rate} samples a second, where {most} are the most; resample it "
@@ -408,22 +381,22 @@ def _sound(path: Path, limits: Limits) -> None:
     require_audible(load_sound(path), path)
 
 
-def _mask(path: Path, limits: Limits) -> None:
+def _check_mask(path: Path, limits: Limits) -> None:
     width, height = picture_size(path)
-    _check_picture(path, width, height, limits)
+    _check_size(path, width, height, limits)
     if not read_mask_image(path, (height, width)).any():
         raise MediaError(
             "{file}: nothing in this mask is painted; paint what is to be edited", file=path
         )
 
 
-def _recipe(path: Path, limits: Limits) -> None:
+def _check_recipe(path: Path, limits: Limits) -> None:
     """Accept JSON, and videos, which may have been made here."""
     try:
-        if _is_json(path):
+        if is_json(path):
             read_json(path)
         else:
-            _video(path, limits)
+            _check_video(path, limits)
         return
     except MediaError:
         why = Message("neither JSON nor a video")
@@ -432,7 +405,7 @@ def _recipe(path: Path, limits: Limits) -> None:
     raise MediaError("{file}: is not a recipe ({why}); name a .recipe.json", file=path, why=why)
 
 
-def _check_picture(path: Path, width: int, height: int, limits: Limits) -> None:
+def _check_size(path: Path, width: int, height: int, limits: Limits) -> None:
     if max(width, height) > limits.side or width * height > limits.pixels:
         raise MediaError(
             "{file}: is {width}x{height} pixels, more than the {side} a side or {pixels} in all that "
@@ -456,10 +429,10 @@ def _check_seconds(path: Path, seconds: Fraction, most: float, what: str) -> Non
 
 
 _CHECKS: dict[FileKind, Callable[[Path, Limits], VideoFacts | None]] = {
-    "video": _video_or_photograph,
-    "sound": _sound,
-    "mask": _mask,
-    "recipe": _recipe,
+    "video": _check_video_or_photograph,
+    "sound": _check_sound,
+    "mask": _check_mask,
+    "recipe": _check_recipe,
 }
 
 

@@ -1,8 +1,10 @@
-"""Records of files and jobs as the HTTP API shows them, and messages as their files store them."""
+"""The JSON records that the HTTP API returns. The docstrings of their fields are the API's reference.
+
+A job's record is also stored on disk. There its errors and warnings stay ``Message`` objects, with a template and values, so that
+each request can get them in its own language. The type parameter ``Words`` is that stored form, or the translated text.
+"""
 
 from collections.abc import Mapping
-from dataclasses import dataclass
-from pathlib import Path
 from typing import Annotated, Any, Literal
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, PlainSerializer
@@ -14,6 +16,7 @@ FileKind = Literal["video", "sound", "mask", "recipe"]
 Phase = Literal["loading", "reading", "following", "masks", "editing", "writing"]
 JobState = Literal["queued", "running", "interrupted", "done", "failed", "cancelled"]
 ClipState = Literal["ready", "missing", "downloading", "failed", "forbidden", "installing"]
+MatteChoice = Literal["quick", "fine", "missing"]
 ENDED: tuple[JobState, ...] = ("interrupted", "done", "failed", "cancelled")
 """States in which a job neither waits nor runs."""
 
@@ -48,12 +51,6 @@ def _value(content: Any) -> Any:
 
 SavedMessage = Annotated[Message, BeforeValidator(from_json), PlainSerializer(to_json)]
 """A message as a field of a record on disk."""
-
-
-"""The type of sentences in a record: messages, or text in one language."""
-
-
-MatteChoice = Literal["quick", "fine", "missing"]
 
 
 class JsonRecord(BaseModel):
@@ -388,25 +385,6 @@ class JobView[Words](JsonRecord):
     """Box of the preview in the frame: left, top, width and height, as shares of the frame."""
     queue_place: int | None
     """Place in the queue, 1 for the next to run; None if it does not wait for another."""
-
-
-@dataclass(frozen=True)
-class Result:
-    """The files of a job that is done.
-
-    Args:
-        video: the edited video.
-        recipe: its recipe, which repeats it.
-        source: the same part of the source video, with the same frames as ``video``.
-        view: what a browser plays: ``video`` itself, or a copy of even size.
-        source_view: the same of ``source``.
-    """
-
-    video: Path
-    recipe: Path
-    source: Path
-    view: Path
-    source_view: Path
 
 
 class OverlayView(JsonRecord):

@@ -1,55 +1,81 @@
-"""Make a form say which way it takes, where it leaves that to the server."""
+"""Fill in what a form leaves to the server: its way of editing, and where its recordings begin.
+
+A *way* is drawing an effect, painting a material, or sampling by the paper's method. A job stores the completed form, so it
+resumes in the same way whatever is installed meanwhile.
+"""
+
+from pathlib import Path
 
 from soundini.config.presets import PIPELINE
 from soundini.editing.request.default import Asked, Start, start_of
+from soundini.editing.request.edit import NO_SOUND, SELF, EditRequest
+from soundini.editing.request.silence import note_of_silence, skipped_silence
 from soundini.editing.request.starting import PLAIN_PRESETS
 from soundini.errors import Message
 from soundini.models.store import SMALL_PACK
-from soundini.web.form import EditForm, FurtherSound, values_of
-from soundini.web.limits import about
+from soundini.web.errors import blaming
+from soundini.web.form import EditForm, changed_by_sound, settings_of
+from soundini.web.resolved_form import ResolvedForm
+from soundini.web.synthetic_sounds import synthesis_of
 
 
 def with_way(form: EditForm, models: str | None) -> tuple[EditForm, tuple[Message, ...]]:
-    """Return a form in which the sounds that get the paper's method have ``generate``, and the notes of its job.
-
-    A job stores this form, so it resumes in the same way whatever is installed meanwhile.
+    """Set ``generate`` for the sounds that get the paper's method. Also return a note if the server has to draw instead.
 
     Args:
-        models: those that the server was started with, if any.
+        models: the pack that the server was started with, if any.
     """
-    start = _start_of(form, models).here()
+    start = _default_start(form, models).here()
     if start.fallback is not None:
         return form.model_copy(update={"preset": "fast"}), (start.fallback,)
-    sampled = [_takes_method(alone) for alone in form.each] if start.models == SMALL_PACK else []
-    if not any(sampled):
+    if start.models != SMALL_PACK or not any(map(_can_be_sampled, form.each)):
         return form, ()
     generated = {"generate": True, "description": ""}
-    sounds: tuple[FurtherSound, ...] = (form, *form.also)
-    first, *also = (
-        one.model_copy(update=generated if is_sampled else {})
-        for one, is_sampled in zip(sounds, sampled, strict=True)
-    )
-    chosen = {"generate": first.generate, "description": first.description, "also": tuple(also)}
-    return form.model_copy(update={**chosen, "preset": form.preset or PIPELINE}), ()
+    form = changed_by_sound(form, [generated if _can_be_sampled(x) else {} for x in form.each])
+    return form.model_copy(update={"preset": form.preset or PIPELINE}), ()
 
 
-def sketched(form: EditForm, models: str | None) -> EditForm:
-    """Return a form whose sounds are drawn if :func:`with_way` would generate them. Playing samples nothing."""
-    if _start_of(form, models).models != SMALL_PACK:
+def as_sketch(form: EditForm, models: str | None) -> EditForm:
+    """Let effects stand in for the sounds that :func:`with_way` would sample, because the live preview only draws."""
+    if _default_start(form, models).models != SMALL_PACK:
         return form
     preset = form.preset if form.preset in PLAIN_PRESETS else "fast"
     return form.model_copy(update={"preset": preset, "method": "drawn"})
 
 
-def _start_of(form: EditForm, models: str | None) -> Start:
-    """Ask for the default, unless a description, ``generate`` or a ``film`` has named the way already."""
+def _default_start(form: EditForm, models: str | None) -> Start:
+    """Choose the models and the preset, unless a description, ``generate`` or a ``film`` has named the way already."""
     if form.is_described or form.is_generated or form.film:
         return Start()
-    with about("settings"):
-        sounds = [Asked(bool(alone.sound), values_of(alone)) for alone in form.each]
+    with blaming("settings"):
+        sounds = [Asked(bool(single.sound), settings_of(single)) for single in form.each]
         return start_of(sounds, models, form.preset or None)
 
 
-def _takes_method(alone: EditForm) -> bool:
-    values = values_of(alone)
-    return bool(alone.sound) and not values.get("effect.name") and values.get("method") != "drawn"
+def _can_be_sampled(form: EditForm) -> bool:
+    values = settings_of(form)
+    return bool(form.sound) and not values.get("effect.name") and values.get("method") != "drawn"
+
+
+def opening_silence(edit: ResolvedForm) -> float:
+    """Return the seconds of silence to skip at the start of the first sound. A synthetic sound is timed already."""
+    if edit.facts.is_photograph or edit.form.sound in (SELF, NO_SOUND):
+        return 0.0
+    file = edit.sound_file
+    request = EditRequest(video=Path(), sound=str(file.path), output=Path(), recipe=edit.recipe)
+    with blaming("sound"):
+        return 0.0 if synthesis_of(file) else skipped_silence(request, edit.facts.seconds)
+
+
+def without_silence(edit: ResolvedForm) -> tuple[EditForm, list[Message]]:
+    """Give each recording that opens with silence a ``sound.offset``. Also return a note for each."""
+    changes, notes = [], []
+    for sound, single in zip(
+        edit.form.all_sounds, map(edit.with_form, edit.form.each), strict=True
+    ):
+        offset = []
+        if seconds := opening_silence(single):
+            offset.append(f"sound.offset={-seconds}")
+            notes.append(note_of_silence(single.sound_file.label, seconds))
+        changes.append({"settings": (*sound.settings, *offset)})
+    return changed_by_sound(edit.form, changes), notes

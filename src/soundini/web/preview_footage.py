@@ -1,4 +1,8 @@
-"""Get the footage of a part without waiting: read it while a draft plays, or cut it out of a longer part."""
+"""Get the ``Footage`` for the live preview with little waiting. That record is the scene analysis of a range of frames.
+
+A long range is analysed step by step, while the visitor watches a *draft*, which treats the video as one still frame. A shorter
+range is cut out of a longer one that was analysed already.
+"""
 
 from collections.abc import Generator, Iterable, Iterator
 from dataclasses import dataclass, replace
@@ -26,59 +30,61 @@ from soundini.scene.tracking import FLOW_SIDE
 from soundini.web.small_frames import SmallFrames
 from soundini.web.views import VideoFacts
 
-_FRAME_SECONDS = 0.010
-_PIXELS_SECONDS = 0.008
-"""Processor time that reading takes for a frame, and more for a million pixels."""
-_PATIENCE = 2.0
-"""Processor seconds of reading that a visitor waits for."""
-_DECODED_SHARE = 0.85
-"""Share of that time until all frames are decoded. Then the shots are looked at."""
-_REPORTED_FRAMES = 5
+_SECONDS_A_FRAME = 0.010
+_SECONDS_A_MEGAPIXEL = 0.008
+"""Processor time of the analysis: for each frame, and in addition for its pixels."""
+_MAX_WAIT_SECONDS = 2.0
+"""If the analysis takes longer, the visitor gets a draft first."""
+_DECODING_SHARE = 0.85
+"""Share of the analysis that goes into decoding. The rest goes into placing effects in the shots."""
+_FRAMES_BETWEEN_REPORTS = 5
 
 
-def is_slow_to_read(facts: VideoFacts, frames: int) -> bool:
-    each = _FRAME_SECONDS + _PIXELS_SECONDS * facts.width * facts.height / 1e6
-    return frames * each > _PATIENCE and not facts.is_photograph
+def is_slow_to_analyse(facts: VideoFacts, frames: int) -> bool:
+    frame_seconds = _SECONDS_A_FRAME + _SECONDS_A_MEGAPIXEL * facts.width * facts.height / 1e6
+    return frames * frame_seconds > _MAX_WAIT_SECONDS and not facts.is_photograph
 
 
-def reading(
-    info: VideoInfo, key: FootageKey, models: str, kept: SmallFrames
+def analyse_part(
+    info: VideoInfo, key: FootageKey, models: str, small_frames: SmallFrames
 ) -> Generator[float, None, Footage]:
-    """Read a part as an edit does, find the places of all effects in it, and yield the share that is done."""
+    """Analyse a range of frames as an edit does, place all effects in it, and yield the share that is done."""
     _, first, stop = key
     ends = [end for end in (stop, info.frame_count) if end is not None]
     total = max(1, min(ends, default=first) - first)
     reader = footage_reader(info, first, stop, models)
     unread = () if reader.recall(FLOW_SIDE) else reader.frames(FLOW_SIDE)
     for done, frame in enumerate(unread, 1):
-        kept.keep(info, frame.index, frame.rgb)
-        if done % _REPORTED_FRAMES == 0:
-            yield _DECODED_SHARE * min(1, done / total)
+        small_frames.add(info, frame.index, frame.rgb)
+        if done % _FRAMES_BETWEEN_REPORTS == 0:
+            yield _DECODING_SHARE * min(1, done / total)
     footage = reader.read(FLOW_SIDE)
     layouts = Placements(footage, Recipe()).layouts(list(all_effects().values()))
     for shot in footage.camera.shots:
-        yield _DECODED_SHARE + (1 - _DECODED_SHARE) * shot.first / len(footage.frames)
-        _ = layouts[shot.first]
+        yield _DECODING_SHARE + (1 - _DECODING_SHARE) * shot.first / len(footage.frames)
+        _ = layouts[shot.first]  # computed on first access
     return footage
 
 
 def still_footage(reader: Video, key: FootageKey, mattes: MatteSource) -> Footage:
-    """Return a part of a video as if every frame were one from its middle."""
+    """Analyse a range of frames as if all of them were its middle one."""
     _, first, stop = key
     times = list(islice(reader.times(), first, stop))
     with Video(reader.info.path, side=FLOW_SIDE) as small:
-        picture = next(small.near([float(times[len(times) // 2])]), None)
-        picture = next(small.frames(first)).rgb if picture is None else picture
+        rgb = next(small.near([float(times[len(times) // 2])]), None)
+        rgb = next(small.frames(first)).rgb if rgb is None else rgb
     step = 1 / reader.info.frame_rate
-    frames = [VideoFrame(index, time, step, picture) for index, time in enumerate(times, first)]
+    frames = [VideoFrame(index, time, step, rgb) for index, time in enumerate(times, first)]
     aspect = float(reader.info.sample_aspect_ratio)
     return FootageReader(lambda *_: frames, mattes, pixel_aspect=aspect, is_still=True).read(None)
 
 
-def cut_footage(whole: Footage, frames: range, info: VideoInfo, kept: SmallFrames) -> Footage:
-    """Return some frames of what was read.
+def cut_footage(
+    whole: Footage, frames: range, info: VideoInfo, small_frames: SmallFrames
+) -> Footage:
+    """Return the analysis of some of the frames.
 
-    Shots get the copies that reading only these frames would keep, so that effects choose the same places.
+    Each shot gets the thumbnails that analysing only these frames would give it, so that effects choose the same places.
     """
     start = frames.start - whole.frames.start
     stop = start + len(frames)
@@ -90,7 +96,9 @@ def cut_footage(whole: Footage, frames: range, info: VideoInfo, kept: SmallFrame
         copies = {n: copy for n, copy in shot.copies.items() if n < last}
         if first or not copies:
             numbers = whole.frames[shot.first + first : shot.first + last : VIEW_STEP]
-            small = (fit_within(rgb, VIEW_SIDE) for rgb in kept.read(info, numbers, FLOW_SIDE))
+            small = (
+                fit_within(rgb, VIEW_SIDE) for rgb in small_frames.read(info, numbers, FLOW_SIDE)
+            )
             coded = (cv2.imencode(".jpg", rgb[..., ::-1], JPEG)[1] for rgb in small)
             copies = {VIEW_STEP * n: copy for n, copy in enumerate(coded)}
         by_frame = {name: getattr(shot, name)[first:last] for name in BY_FRAME}
@@ -103,7 +111,7 @@ def cut_footage(whole: Footage, frames: range, info: VideoInfo, kept: SmallFrame
 
 @dataclass(frozen=True)
 class FadedMattes:
-    """A :class:`~soundini.scene.mattes.MatteSource` for coarse playing. It fades from one parsed picture to the next."""
+    """A :class:`~soundini.scene.mattes.MatteSource` for previews that skip frames. It cross-fades between parsed frames."""
 
     exact: MatteSource
 

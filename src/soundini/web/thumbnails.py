@@ -1,4 +1,7 @@
-"""Draw a small picture of each effect and material on a visitor's frame, to choose from."""
+"""Draw a thumbnail of each effect and material on the visitor's own frame, for the page's picker.
+
+An effect needs time to develop, so the frame is written as a short still video and edited with a synthetic sound.
+"""
 
 import tempfile
 import threading
@@ -25,23 +28,19 @@ from soundini.media.writer import VideoWriter
 from soundini.models.pack import ReadyPack
 from soundini.models.ready import READY_PACK, ready_material
 from soundini.scene.footage import Footage
-from soundini.web.examples import synthetic_sound
-from soundini.web.playing import play_request
+from soundini.web.frame_player import preview_request
+from soundini.web.synthetic_sounds import shared_sound
 
-SIDE = 256
-"""Maximum length of a side of a picture, in pixels."""
-PAINTED_SIDE = 512
-"""The same for the frame of which a material's picture shows a part."""
-_SECONDS = 3
-_FRAME_RATE = 4
-"""The frame is held for so long, at this rate, so that an effect can develop."""
-_KEPT_STILLS = 8
-_LOUD = 0.9
-"""Share of the greatest strength from which a moment is loud."""
+THUMBNAIL_SIDE = 256
+_STILL_SECONDS = 3
+_STILL_FRAME_RATE = 4
+_CACHED_STILLS = 8
+_LOUD_SHARE = 0.9
+"""Share of the greatest strength from which a moment counts as loud."""
 
 
-class EffectPictures:
-    """Draws effects with their synthetic sounds on a frame that stands still. It does not wait for edits that are played."""
+class Thumbnails:
+    """Draws one thumbnail at a time, independently of the live preview. Images are ``uint8 [H, W, 3]``."""
 
     def __init__(self, folder: Path, models: str) -> None:
         self._folder = folder
@@ -58,74 +57,76 @@ class EffectPictures:
         name: str,
         settings: Sequence[str],
     ) -> np.ndarray:
-        """Return the picture of an effect, ``uint8 [H, W, 3]``.
+        """Return the thumbnail of an effect.
 
         Args:
             key: the id of the video and the number of the frame.
-            frame: returns the frame, with at most :data:`SIDE` pixels a side.
+            frame: returns the frame, with at most :data:`THUMBNAIL_SIDE` pixels a side.
             settings: the effect's own, ``name=value`` each.
         """
         with self._working:
             still = self._still(key, frame)
-            own = [f"effect.settings.{setting}" for setting in settings]
-            recipe = override(preset_for(self._pack, "fast"), own)
+            assignments = [f"effect.settings.{setting}" for setting in settings]
+            recipe = override(preset_for(self._pack, "fast"), assignments)
             request = EditRequest(
                 video=still,
-                sound=str(synthetic_sound(name, _SECONDS, self._folder)),
+                sound=str(shared_sound(name, _STILL_SECONDS, self._folder)),
                 output=still.with_name("edit.mp4"),
                 models=self._pack,
                 recipe=recipe.replace(sound__heard_as=name),
             )
-            request = play_request(request)
+            request = preview_request(request)
             reading = Reading(known=self._footage)
             edit = finish(preparing_edit(request, self._models.open(request), reading=reading))
             with closing(edit):
-                one = edit.cut([_best_seen(edit.passes[0].cues.strength)], neighbours=False)
-                events = list(one.run([source.rgb for source in one.sources()]))
+                moment = edit.cut([_clearest_frame(edit.passes[0].cues.strength)], neighbours=False)
+                events = list(moment.run([source.rgb for source in moment.sources()]))
             return next(event.rgb for event in events if isinstance(event, FrameDone))
 
-    def paint(self, picture: np.ndarray, name: str) -> np.ndarray:
-        """Return the part of a frame that a ready material takes."""
+    def paint(self, rgb: np.ndarray, name: str) -> np.ndarray:
+        """Paint a ready material on a frame, and return a close-up of it."""
         recipe = preset_for(READY_PACK, "fast").replace(guidance__text=ready_material(name).name)
         with self._working:
-            (painted,) = SoundEditor(ReadyPack())(picture[None], recipe=recipe).frames
-        return fit_within(_around_change(painted, picture), SIDE)
+            (painted,) = SoundEditor(ReadyPack())(rgb[None], recipe=recipe).frames
+        return fit_within(_around_change(painted, rgb), THUMBNAIL_SIDE)
 
     def _still(self, key: tuple[str, int], frame: Callable[[], np.ndarray]) -> Path:
-        """Return a film of one frame. The latest ones are kept, with what was found in them."""
+        """Return a still video of a frame. The latest ones are cached, with their scene analysis."""
         if key in self._stills:
             return self._stills[key]
-        picture = frame()
-        if len(self._stills) >= _KEPT_STILLS:
+        rgb = frame()
+        if len(self._stills) >= _CACHED_STILLS:
             oldest = self._stills.pop(next(iter(self._stills)))
-            self._footage = {k: known for k, known in self._footage.items() if k[0] != oldest}
+            self._footage = {x: footage for x, footage in self._footage.items() if x[0] != oldest}
             delete_own(oldest.parent, oldest.name)
         path = Path(tempfile.mkdtemp(dir=self._folder / "incoming")) / "still.mp4"
-        step = Fraction(1, _FRAME_RATE)
-        height, width, _ = picture.shape
-        like = PictureFormat(width=width, height=height, frame_rate=1 / step, time_base=step)
-        with VideoWriter(path, like, preset="veryfast") as writer:
-            for number in range(_SECONDS * _FRAME_RATE):
-                writer.write(picture, number * step, step)
+        step = Fraction(1, _STILL_FRAME_RATE)
+        height, width, _ = rgb.shape
+        video_format = PictureFormat(
+            width=width, height=height, frame_rate=1 / step, time_base=step
+        )
+        with VideoWriter(path, video_format, preset="veryfast") as writer:
+            for number in range(_STILL_SECONDS * _STILL_FRAME_RATE):
+                writer.write(rgb, number * step, step)
         self._stills[key] = path
         return path
 
 
 def _around_change(painted: np.ndarray, source: np.ndarray) -> np.ndarray:
-    """Cut out a square around the largest patch that has changed. In a tile of the whole frame, a figure has a few pixels."""
+    """Cut out a square around the largest patch that has changed. In a thumbnail of the whole frame, a figure would be tiny."""
     count, _, patches, _ = cv2.connectedComponentsWithStats(
         (painted != source).any(2).astype(np.uint8)
     )
     if count < 2:
         return painted
     x, y, width, height, _ = max(patches[1:].tolist(), key=lambda patch: patch[-1])
-    side = min(max(width, height, SIDE // 4), *painted.shape[:2])
+    side = min(max(width, height, THUMBNAIL_SIDE // 4), *painted.shape[:2])
     left = np.clip(x + (width - side) // 2, 0, painted.shape[1] - side)
     top = np.clip(y - side // 10, 0, len(painted) - side)
     return painted[top : top + side, left : left + side]
 
 
-def _best_seen(strength: np.ndarray) -> int:
+def _clearest_frame(strength: np.ndarray) -> int:
     """Return the frame after the last loud one: a burst begins with a flash that hides it."""
-    last_loud = int(np.flatnonzero(strength >= _LOUD * strength.max())[-1])
+    last_loud = int(np.flatnonzero(strength >= _LOUD_SHARE * strength.max())[-1])
     return min(last_loud + 1, len(strength) - 1)

@@ -13,21 +13,25 @@ import pytest
 import uvicorn
 
 import media_factory as make
+from quick_wavs import probe_wavs_briefly
+from soundini.base.files import home_folder
+from soundini.editing import models
 from soundini.media.video import Video
 from soundini.sampling import cost
-from soundini.web import pace
+from soundini.web import estimates
 from soundini.web.app import address_of, listen, make_app
 from soundini.web.form import EditForm, PaintedMask
 from soundini.web.jobs import FOR_EVER
 from soundini.web.limits import Limits
 from soundini.web.service import EditService
+from soundini.web.synthetic_sounds import Synthesis, add_synthetic_sound
 
 QUICK = ("sampling.steps=2", "region.size=32", "window.frames=4")
 SLOW = ("sampling.steps=200", "region.size=64", "window.frames=4")
 TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 """Without it, every client would first read all certificates."""
 ME, YOU = "a" * 32, "b" * 32
-_SPEEDS = {}
+_SPEEDS, _PACKS = {}, {}
 
 
 @pytest.fixture(scope="session")
@@ -55,8 +59,33 @@ def speed_is_measured_once():
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(cost, "time_network", remembered)
-        patch.setattr(pace, "_product_seconds", cache(pace._product_seconds))
+        patch.setattr(estimates, "_time_product", cache(estimates._time_product))
+        probe_wavs_briefly(patch.setattr)
         yield
+
+
+@pytest.fixture(scope="module", autouse=True)
+def packs_are_loaded_once():
+    """Let all services that have the same home share their models. The pack ``debug`` needs no home."""
+    load = models.load_models
+
+    def remembered(request):
+        home = None if request.models == "debug" else home_folder()
+        recipe = request.recipe
+        key = home, request.models, request.prior, recipe.compute, recipe.joint
+        if key not in _PACKS or not models.suffices(_PACKS[key], request):
+            _PACKS[key] = load(request)
+        return _PACKS[key]
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(models, "load_models", remembered)
+        yield
+
+
+@pytest.fixture
+def with_clip(installed, monkeypatch):
+    """A home in which the tiny CLIP is installed."""
+    monkeypatch.setenv("SOUNDINI_HOME", str(installed))
 
 
 @pytest.fixture
@@ -188,6 +217,15 @@ def painted(service, path, frame, owner=ME):
     with path.open("rb") as stream:
         file = service.uploads.add(owner, "mask", stream, path.name)
     return PaintedMask(frame=frame, file=file.id)
+
+
+def overlay_of(service, form):
+    return service.overlays.draw(service.resolve(ME, form))
+
+
+def synthetic(service, effect, seconds, hits=()):
+    synthesis = Synthesis(effect=effect, seconds=seconds, hits=hits)
+    return add_synthetic_sound(service.uploads, ME, synthesis)
 
 
 def frames_of(path):

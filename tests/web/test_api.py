@@ -286,6 +286,7 @@ def test_the_example_of_the_document_runs(live, media, tmp_path):
 
 
 @pytest.mark.long
+@pytest.mark.exhaustive
 def test_the_real_models_over_http(tmp_path, visitor, home):
     from soundini.media.synthetic.sounds import crackle, write_wav
     from soundini.web.service import EditService

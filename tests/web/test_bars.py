@@ -7,8 +7,8 @@ import media_factory as make
 from soundini.config.recipe import Recipe
 from soundini.editing.models import load_listener
 from soundini.media.synthetic.sounds import crackle, surf
-from soundini.web.edit_requests import barred_seconds
-from soundini.web.pace import Pace
+from soundini.web.estimates import Estimator
+from soundini.web.resolved_form import seconds_with_sound
 from soundini.web.sound_analysis import best_stretch
 
 from .conftest import ME, frames_of, wait
@@ -65,12 +65,13 @@ def test_the_best_stretch_does_not_begin_with_a_sliver_of_a_faint_sound(tmp_path
 )
 def test_bars_count_once_and_within_the_part(bars, seconds):
     recipes = [Recipe().replace(sound__during=bar) for bar in bars]
-    assert barred_seconds(recipes, (2, 20)) == seconds
+    assert seconds_with_sound(recipes, (2, 20)) == seconds
 
 
 def test_the_price_counts_the_frames_under_the_bar(service, form_for, monkeypatch):
-    monkeypatch.setattr(Pace, "seconds", lambda _, recipe, frames, *__: frames)
-    monkeypatch.setattr(Pace, "copying", lambda _, pixels: pixels / 1e6)
+    monkeypatch.setattr(Estimator, "frames_seconds", lambda _, recipe, frames, *__: frames)
+    monkeypatch.setattr("soundini.web.estimates._COPYING_SECONDS", 1)
+    monkeypatch.setattr("soundini.web.estimates.slowness", lambda: 1)
     form = form_for(service, during="0.25s-0.5s")
     facts = service.uploads.facts(ME, form.video)
     price = service.estimate(ME, form)

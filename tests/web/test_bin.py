@@ -4,8 +4,8 @@ import time
 
 import pytest
 
+from soundini.web.errors import MissingError
 from soundini.web.jobs import FOR_EVER, Keep
-from soundini.web.limits import MissingError
 
 from .conftest import ME, SLOW, YOU, running, wait
 

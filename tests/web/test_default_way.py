@@ -12,8 +12,9 @@ from soundini.config.presets import load_preset
 from soundini.editing.request.edit import EditRequest
 from soundini.editing.request.record import Record
 from soundini.errors import ConfigError, ModelError
+from soundini.web.errors import field_of
 from soundini.web.form import EditForm
-from soundini.web.limits import Limits, field_of
+from soundini.web.limits import Limits
 from soundini.web.live_job import TICKET
 from soundini.web.service import EditService
 from soundini.web.ways import with_way
@@ -37,11 +38,6 @@ def plain(service, form_for):
     return form_for(service, settings=(), heard_as="fire", end="3")
 
 
-@pytest.fixture
-def clip(home):
-    paper_factory.import_tiny_clip(home)
-
-
 def changed(form, **fields):
     return EditForm.model_validate(dict(form) | fields)
 
@@ -50,7 +46,7 @@ def request_of(service, job):
     return Record.read(service.result(ME, job.id).recipe).request
 
 
-@pytest.mark.usefixtures("clip")
+@pytest.mark.usefixtures("with_clip")
 @pytest.mark.parametrize(
     ("fields", "models", "generated"),
     [
@@ -78,7 +74,7 @@ def test_what_a_form_names_decides(fields, models, generated):
     assert with_way(form, models) == (form, ())
 
 
-@pytest.mark.usefixtures("clip")
+@pytest.mark.usefixtures("with_clip")
 def test_a_plain_form_gets_the_papers_method_and_is_priced_by_it(service, plain):
     instant = changed(plain, preset="fast")
     wait(service, ME, service.submit(ME, instant))
@@ -86,15 +82,17 @@ def test_a_plain_form_gets_the_papers_method_and_is_priced_by_it(service, plain)
     assert (price.is_sampled, drawing.is_sampled) == (True, False)
     assert price.seconds > 2 * drawing.seconds
     assert dict(service.play(ME, plain)) == dict(service.play(ME, instant))
+    assert service.resolve(ME, with_way(plain, None)[0]).recipe.sampling.steps == 14
     for scope in ("frame", "all"):
-        job = wait(service, ME, service.submit(ME, changed(plain, scope=scope, end="1")))
-        assert (job.state, job.notes, job.steps) == ("done", (), 14), job.error
+        form = changed(plain, scope=scope, end="1", settings=TINY)
+        job = wait(service, ME, service.submit(ME, form))
+        assert (job.state, job.notes, job.steps) == ("done", (), 2), job.error
     request = request_of(service, job)
     assert (request.models, request.recipe.preset) == ("paper-small", "pipeline")
     assert (job.form.generate, job.form.preset) == (True, "pipeline")
 
 
-def test_without_clip_it_draws_says_so_first_and_keeps_that_way(service, plain, home, visitor):
+def test_without_clip_it_draws_says_so_first_and_keeps_that_way(service, plain, home):
     assert not service.estimate(ME, plain).is_sampled
     job = wait(service, ME, service.submit(ME, plain))
     assert request_of(service, job).ways == ("effect",)
@@ -107,14 +105,15 @@ def test_without_clip_it_draws_says_so_first_and_keeps_that_way(service, plain, 
         assert later.queue.job(ME, job.id).notes == job.notes
 
 
-@pytest.mark.parametrize("language", ["en", "ko"])
-def test_the_note_names_the_command_over_http(service, media, visitor, language):
+def test_the_note_names_the_command_over_http(service, media, visitor):
     with serving(service) as address:
-        client = visitor(address, headers={"accept-language": language})
+        client = visitor(address)
         video = client.post("/api/v1/files?kind=video", content=(media / "clip.mp4").read_bytes())
         form = {"video": video.json()["id"], "sound": "self", "end": "2"}
-        (note,) = client.post("/api/v1/jobs", json=form).json()["notes"]
-    assert "soundini weights fetch recommended" in note
+        (english,) = client.post("/api/v1/jobs", json=form).json()["notes"]
+        (korean,) = client.get("/api/v1/jobs", headers={"accept-language": "ko"}).json()[0]["notes"]
+    assert english != korean
+    assert all("soundini weights fetch recommended" in note for note in (english, korean))
 
 
 @pytest.mark.parametrize(
@@ -136,7 +135,7 @@ def test_without_clip_a_request_for_the_method_is_refused_and_its_sketch_plays(
     assert form.generate or len(list(service.play(ME, form))) == 3
 
 
-@pytest.mark.usefixtures("clip")
+@pytest.mark.usefixtures("with_clip")
 def test_a_visitor_stays_within_the_limits_and_the_models_of_the_server(service, plain):
     service.limits = Limits(region_size=64, steps=4)
     with pytest.raises(ConfigError, match="steps: 14 is more than the 4"):
@@ -154,11 +153,11 @@ def test_a_drawn_form_with_a_setting_of_sampling_is_refused_at_once(service, pla
     assert field_of(caught.value) == "settings"
 
 
-@pytest.mark.usefixtures("clip")
+@pytest.mark.usefixtures("with_clip")
 def test_the_servers_latent_prior_serves_the_method_and_nothing_else(tmp_path, form_for):
     prior = str(hub_factory.save_stable(tmp_path / "turbo"))
     with closing(EditService(tmp_path / "web", prior=prior)) as service:
-        plain = form_for(service, settings=(), heard_as="sea", end="2")
+        plain = form_for(service, settings=(), heard_as="sea", end="1")
         sampled, drawn = (
             wait(service, ME, service.submit(ME, changed(plain, preset=name)))
             for name in ("", "fast")
@@ -168,7 +167,7 @@ def test_the_servers_latent_prior_serves_the_method_and_nothing_else(tmp_path, f
     assert [Path(name).name for name in priors] == ["turbo", ""]
 
 
-@pytest.mark.usefixtures("clip")
+@pytest.mark.usefixtures("with_clip")
 def test_a_stored_ticket_without_a_preset_is_still_drawn(service, plain):
     folder = service.folder / "owners" / ME / "jobs" / ("d" * 32)
     folder.mkdir(parents=True)

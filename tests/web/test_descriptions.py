@@ -21,9 +21,11 @@ from soundini.media.video import Video
 from soundini.models.checkpoints import fetching
 from soundini.scene.mattes import ParsedMattes
 from soundini.scene.parts import PARTS
+from soundini.web.errors import MissingError
 from soundini.web.form import EditForm
-from soundini.web.limits import OWN_MACHINE, MissingError
+from soundini.web.limits import OWN_MACHINE
 from soundini.web.service import EditService
+from thinning import extra
 
 from .conftest import ME, YOU, follow, frames_of, serving, wait
 
@@ -80,7 +82,7 @@ def test_clip_is_downloaded_only_when_somebody_asks(service, service_in, form, f
     shared = service_in().clip
     assert shared.view().state == "forbidden"
     with pytest.raises(ModelError, match="downloads no models"):
-        shared.download()
+        shared.start()
     with serving(service) as address:
         client = visitor(address)
         assert client.get("/api/v1/clip").json()["state"] == "missing"
@@ -92,7 +94,7 @@ def test_clip_is_downloaded_only_when_somebody_asks(service, service_in, form, f
         client.delete("/api/v1/clip/download").raise_for_status()
         until(lambda: service.clip.view().state == "missing")
     goes_on.set()
-    service.clip.download()
+    service.clip.start()
     until(lambda: service.clip.view().state == "ready")
     assert shared.view().state == "ready"
 
@@ -127,13 +129,12 @@ def test_the_log_says_why_an_address_failed(service, monkeypatch, caplog):
         raise ModelError("it cannot be downloaded")
 
     monkeypatch.setattr(fetching, "fetching", refused)
-    service.clip.download()
+    service.clip.start()
     until(lambda: service.clip.view().state == "failed")
     assert "https://example.org/a: HTTP 403" in caplog.text
 
 
-def test_a_material_is_painted_again_without_sampling(service, form, home, monkeypatch):
-    paper_factory.import_tiny_clip(home)
+def test_a_material_is_painted_again_without_sampling(service, form, with_clip, monkeypatch):
     with pytest.raises(ConfigError, match="make it first"):
         next(service.play(ME, form))
     sampled = wait(service, ME, service.submit(ME, form.model_copy(update={"scope": "eight"})))
@@ -167,8 +168,9 @@ def test_a_material_is_painted_again_without_sampling(service, form, home, monke
         service.submit(YOU, form.model_copy(update=theirs))
 
 
-def test_a_fire_without_words_is_drawn_and_its_preview_serves_as_the_material(service, form, home):
-    paper_factory.import_tiny_clip(home)
+def test_a_fire_without_words_is_drawn_and_its_preview_serves_as_the_material(
+    service, form, with_clip
+):
     wordless = form.model_copy(update={"description": ""})
     preview = service.submit(ME, wordless.model_copy(update={"scope": "eight"}))
     assert wait(service, ME, preview).state == "done"
@@ -176,8 +178,7 @@ def test_a_fire_without_words_is_drawn_and_its_preview_serves_as_the_material(se
     assert wait(service, ME, whole).state == "done"
 
 
-def test_a_thing_turns_into_gold_without_a_sound(service, form, home, tmp_path):
-    paper_factory.import_tiny_clip(home)
+def test_a_thing_turns_into_gold_without_a_sound(service, form, with_clip, tmp_path):
     gold = {"sound": "", "description": "gold", "object": "0.3,0.3,0.4,0.5@0", "at": 0, "end": "3"}
     form = form.model_copy(update=gold)
     few = {"scope": "eight", "settings": (*BRIEF, 'sound.loudest_at="0"')}
@@ -219,11 +220,11 @@ def test_nothing_loads_torch_while_it_is_installed(service, form, tmp_path, monk
     assert (service.clip.view().state, service.sam.view().state) == ("missing",) * 2
 
 
-def test_a_fire_that_is_to_be_generated_has_a_handle_and_a_sea_a_region(service, form, home):
+def test_a_fire_that_is_to_be_generated_has_a_handle_and_a_sea_a_region(service, form, request):
     asked = dict(form) | {"description": "", "generate": True, "place": "0.8,0.9"}
     fire, sea = (EditForm.model_validate(asked | {"heard_as": name}) for name in ("fire", "sea"))
     assert service.marks(ME, fire).handle is None  # the example asks without CLIP
-    paper_factory.import_tiny_clip(home)
+    request.getfixturevalue("with_clip")
     handle = service.marks(ME, fire).handle
     assert (handle.x, handle.y) == pytest.approx((0.8, 0.9), abs=0.01)
     assert service.regions(ME, fire) == ()
@@ -231,9 +232,9 @@ def test_a_fire_that_is_to_be_generated_has_a_handle_and_a_sea_a_region(service,
     assert all(service.regions(ME, sea))
 
 
-@pytest.mark.parametrize("side", [0, 1], ids=["left", "right"])
+@pytest.mark.parametrize("side", [0, extra(1)])
 def test_the_handle_of_a_generated_fire_follows_the_mattes_of_its_job(
-    service, form, home, monkeypatch, side
+    service, form, with_clip, monkeypatch, side
 ):
     class GroundOnOneSide(ParsedMattes):
         def parse(self, frame):
@@ -242,7 +243,6 @@ def test_the_handle_of_a_generated_fire_follows_the_mattes_of_its_job(
             parts[PARTS.index("ground")], parts[PARTS.index("sky")] = is_ground, ~is_ground
             return parts
 
-    paper_factory.import_tiny_clip(home)
     monkeypatch.setattr("soundini.editing.request.mattes.has_large_parser", lambda: True)
     monkeypatch.setattr(
         "soundini.editing.inputs.FineMattes",
@@ -254,8 +254,7 @@ def test_the_handle_of_a_generated_fire_follows_the_mattes_of_its_job(
     assert service.marks(ME, fire).handle.x == pytest.approx(side, abs=0.35)
 
 
-def test_words_are_generated_beside_a_drawn_effect_and_the_film_is_played(service, form, home):
-    paper_factory.import_tiny_clip(home)
+def test_words_are_generated_beside_a_drawn_effect_and_the_film_is_played(service, form, with_clip):
     tiny = (*BRIEF, "region.size=32", "region.fill=false", "sampling.coarse=0", "window.stride=2")
     asked = {
         "sound": "",
@@ -288,8 +287,7 @@ def test_words_are_generated_beside_a_drawn_effect_and_the_film_is_played(servic
     assert (restored.generate, restored.description, restored.preset) == (True, "lava", "pipeline")
 
 
-def test_the_papers_method_follows_a_drawn_effect(service, form, home):
-    paper_factory.import_tiny_clip(home)
+def test_the_papers_method_follows_a_drawn_effect(service, form, with_clip):
     fire = {"sound": form.sound, "heard_as": "fire", "description": "", "generate": True}
     tiny = (*BRIEF, "region.size=32", "window.rate=2")
     both = EditForm(video=form.video, effect="rain", also=[fire], preset="pipeline", settings=tiny)
@@ -300,8 +298,7 @@ def test_the_papers_method_follows_a_drawn_effect(service, form, home):
     assert (job.state, job.label) == ("done", "field.mp4 + fire.wav + rain + paper"), job.error
 
 
-def test_a_take_counts_as_stored_while_the_store_has_all_its_samples(service, form, home):
-    paper_factory.import_tiny_clip(home)
+def test_a_take_counts_as_stored_while_the_store_has_all_its_samples(service, form, with_clip):
     tiny = (*BRIEF, "region.size=32", "window.rate=2", "window.frames=2")
     asked = {"description": "", "generate": True, "preset": "pipeline", "heard_as": "fire"}
     take = form.model_copy(update={**asked, "settings": tiny})
@@ -314,9 +311,8 @@ def test_a_take_counts_as_stored_while_the_store_has_all_its_samples(service, fo
     assert not service.estimate(ME, repair).is_stored
 
 
-def test_a_generated_fire_is_shown_and_judged_by_its_own_level(service, home, tmp_path):
+def test_a_generated_fire_is_shown_and_judged_by_its_own_level(service, with_clip, tmp_path):
     """It burns at once, where a drawn one takes some frames to rise. Its recipe comes back in the same form."""
-    paper_factory.import_tiny_clip(home)
     noise = np.random.default_rng(0).uniform(-0.6, 0.6, (1, 48_000)).astype(np.float32)
     noise[:, :4000] *= 0.1
     files = {
@@ -340,13 +336,16 @@ def test_a_generated_fire_is_shown_and_judged_by_its_own_level(service, home, tm
     assert "models" not in restored.left_out
 
 
-def test_a_surface_is_shown_in_its_scene_and_another_strength_samples_nothing(service, form, home):
-    paper_factory.import_tiny_clip(home)
+def test_a_surface_is_shown_in_its_scene_and_another_strength_samples_nothing(
+    service, form, with_clip
+):
     tiny = (*BRIEF, "region.size=32", "region.fill=true", "sampling.coarse=0", "window.stride=2")
 
     def generated(**changes):
         asked = {"sound": "", "generate": True, "settings": tiny, "description": "water", **changes}
-        job = service.submit(ME, EditForm.model_validate({**dict(form), "scope": "all", **asked}))
+        job = service.submit(
+            ME, EditForm.model_validate({**dict(form), "end": "3", "at": 0, **asked})
+        )
         *steps, job = follow(service, ME, job)
         assert job.state == "done", job.error
         return [step for step in steps if step.losses], service.thumbnail(ME, job.id)

@@ -36,8 +36,8 @@ form = EditForm(**ids, box=(0.2, 0.2, 0.5, 0.5), track=True, heard_as="rain", en
 assert service.effects and service.sound_classes and service.hear(me, form).mean
 service.parts(me, form.video, 0)
 service.object_mask(me, form.video, 0, 0.5, 0.5)
-service.mask_overlay(me, form)
-service.examples.bring(me, "fire")
+service.overlays.draw(service.resolve(me, form))
+service.examples.add_to(me, "fire")
 assert list(service.play(me, form))
 ends = []
 for changes in ({}, {"preset": "quality"}, {"effect": "rain", "scope": "frame"}):

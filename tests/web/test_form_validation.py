@@ -8,11 +8,11 @@ import media_factory as make
 from soundini.base.generators import finish
 from soundini.editing.models import ModelCache
 from soundini.errors import ConfigError, MaskError, MediaError, SoundiniError
+from soundini.web.errors import MissingError, field_of
 from soundini.web.form import EditForm, PaintedMask
-from soundini.web.job_runner import preparing_preview
-from soundini.web.limits import MissingError, field_of
+from soundini.web.job_runner import preparing_excerpt
 
-from .conftest import ME, YOU, frames_of, painted, wait
+from .conftest import ME, YOU, frames_of, overlay_of, painted, wait
 
 
 @pytest.mark.long
@@ -45,12 +45,11 @@ from .conftest import ME, YOU, frames_of, painted, wait
         ({"box": (-0.9, 0.1, 0.2, 0.2)}, "is outside the 96x64 frame"),
     ],
 )
-def test_forms_that_are_refused_at_once(service, form_for, fields, words):
-    form = form_for(service)
+def test_forms_that_are_refused_at_once(shared, form_for, fields, words):
     with pytest.raises(SoundiniError) as caught:
-        service.submit(ME, form.model_copy(update=fields))
+        shared.submit(ME, form_for(shared).model_copy(update=fields))
     assert words in str(caught.value)
-    assert service.queue.jobs(ME) == []
+    assert shared.queue.jobs(ME) == []
 
 
 @pytest.mark.long
@@ -80,7 +79,7 @@ def test_a_videos_own_sound_stays_with_its_pictures(service, form_for, tmp_path,
     assert loudest * heard.seconds == pytest.approx(0.5, abs=0.05)
     few = form.model_copy(update={"scope": "frame", "at": 36, "start": "10"})
     request = service.edit_request(ME, few, tmp_path)
-    with closing(finish(preparing_preview(request, few, ModelCache()))) as edit:
+    with closing(finish(preparing_excerpt(request, few, ModelCache()))) as edit:
         assert edit.track.strength[0] > 0.3  # at the second click
 
 
@@ -90,7 +89,7 @@ def test_a_mask_of_another_size_is_refused_at_once(service, form_for, tmp_path):
     with pytest.raises(MaskError, match=r"small\.png is 48x32, the video 96x64"):
         service.submit(ME, form)
     with pytest.raises(MaskError, match="48x32"):
-        service.mask_overlay(ME, form)
+        overlay_of(service, form)
 
 
 def test_two_masks_on_one_frame():
@@ -104,7 +103,7 @@ def test_the_overlay_shows_the_mask_where_the_edit_will_be(service, form_for, me
     moved = make.write_image(tmp_path / "moved.png", np.roll(make.disc_mask(), 20, 1))
     masks = (painted(service, media / "disc.png", 0), painted(service, moved, 23))
     form = form_for(service, box=None, masks=masks)
-    path = service.mask_overlay(ME, form.model_copy(update={"sound": ""}))
+    path = overlay_of(service, form.model_copy(update={"sound": ""}))
     drawn, source = frames_of(path), np.stack(make.moving_frames(24))
     assert len(drawn) == 24
     for index, column in ((0, 48), (23, 68)):  # inside is tinted, outside is dimmed to 0.55
@@ -112,10 +111,10 @@ def test_the_overlay_shows_the_mask_where_the_edit_will_be(service, form_for, me
         assert drawn[index][spot].mean() > 0.65 * source[index][spot].mean()
         far = drawn[index][:, :24].mean() / source[index][:, :24].mean()
         assert far == pytest.approx(0.55, abs=0.03)
-    assert service.mask_overlay(ME, form) == path
-    assert service.overlay(ME, path.stem) == path
+    assert overlay_of(service, form) == path
+    assert service.overlays.find(ME, path.stem) == path
     with pytest.raises(MissingError):
-        service.overlay(YOU, path.stem)
+        service.overlays.find(YOU, path.stem)
 
 
 def test_what_is_heard_follows_the_sound(service, form_for):
@@ -195,10 +194,10 @@ def test_what_is_no_recipe(service, tmp_path):
         ({"heard_as": "nonsense"}, "heard_as"),
     ],
 )
-def test_an_error_says_which_field_it_is_about(service, form_for, change, field):
-    form = EditForm.model_validate({**form_for(service).model_dump(), **change})
+def test_an_error_says_which_field_it_is_about(shared, form_for, change, field):
+    form = EditForm.model_validate({**form_for(shared).model_dump(), **change})
     with pytest.raises(SoundiniError) as refused:
-        service.submit(ME, form)
+        shared.submit(ME, form)
     assert field_of(refused.value) == field
 
 

@@ -1,6 +1,6 @@
 import pytest
 
-from soundini.web.translation import fitting
+from soundini.web.translation import particle_after
 
 
 @pytest.mark.parametrize(
@@ -23,4 +23,4 @@ from soundini.web.translation import fitting
     ],
 )
 def test_the_last_sound_decides(before, particle, form):
-    assert fitting(particle, before) == form
+    assert particle_after(particle, before) == form

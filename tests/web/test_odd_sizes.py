@@ -6,10 +6,11 @@ import pytest
 
 import media_factory as make
 from soundini.media.video import Video
+from soundini.web.browser_copies import playable_result
 from soundini.web.form import EditForm
 from thinning import extra
 
-from .conftest import ME, QUICK, wait
+from .conftest import ME, QUICK, overlay_of, wait
 
 pytestmark = pytest.mark.long
 
@@ -42,8 +43,8 @@ def test_odd_sizes_are_kept_on_request_and_even_copies_are_shown(service, media,
     job_id, form = edited(service, media, video, "output.pixel_format=source")
     result = service.result(ME, job_id)
     assert Video(result.source).info.pixel_format == "yuv420p"
-    assert result.source_view == result.source
-    for film, view in ((result.video, result.view), (video, result.source_view)):
+    assert playable_result(result.source) == result.source
+    for film, view in ((result.video, playable_result(result.video)), (video, result.source)):
         kept, shown = Video(film).info, Video(view).info
         assert (kept.height, kept.width) == size
         assert (shown.height, shown.width) == tuple(side + side % 2 for side in size)
@@ -58,19 +59,19 @@ def test_odd_sizes_are_kept_on_request_and_even_copies_are_shown(service, media,
             assert np.abs(luma[size[0] - 1] - luma[-1]).mean() < 4
             assert np.abs(luma[:, size[1] - 1] - luma[:, -1]).mean() < 4
 
-    film = service.mask_overlay(ME, form)
+    film = overlay_of(service, form)
     assert Video(film).info.pixel_format == "yuv420p"
 
 
 def test_even_sizes_are_shown_as_they_are(service, media):
     job_id, _ = edited(service, media, media / "clip.mp4", scope="frame")
     result = service.result(ME, job_id)
-    assert (result.view, result.source_view) == (result.video, result.source)
+    assert playable_result(result.video) == result.video
     assert list(result.video.parent.glob("*view*")) == []
 
 
 def test_a_copy_grows_frame_by_frame(tmp_path, monkeypatch):
-    from soundini.web import job_runner
+    from soundini.web import browser_copies
 
     video = make.write_video(tmp_path / "odd.mp4", 12, size=(65, 97), pixel_format="yuv444p")
     held, most = 0, 0
@@ -83,15 +84,15 @@ def test_a_copy_grows_frame_by_frame(tmp_path, monkeypatch):
                 most = max(most, held)
                 yield frame
 
-    class Wrote(job_runner.VideoWriter):
+    class Wrote(browser_copies.VideoWriter):
         def write(self, *arguments):
             nonlocal held
             super().write(*arguments)
             held -= 1
 
-    monkeypatch.setattr(job_runner, "Video", Counted)
-    monkeypatch.setattr(job_runner, "VideoWriter", Wrote)
-    job_runner.write_view(video)
+    monkeypatch.setattr(browser_copies, "Video", Counted)
+    monkeypatch.setattr(browser_copies, "VideoWriter", Wrote)
+    browser_copies.write_playable_result(video)
     assert most == 1
-    with av.open(str(job_runner.view_of(video))) as container:
+    with av.open(str(playable_result(video))) as container:
         assert sum(1 for _ in container.decode(video=0)) == 12

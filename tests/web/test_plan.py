@@ -20,6 +20,7 @@ from soundini.web import picture_sheet
 from soundini.web.form import EditForm
 from soundini.web.limits import OWN_MACHINE
 from soundini.web.service import EditService
+from thinning import extra
 
 from .conftest import ME
 
@@ -44,8 +45,8 @@ def plan(files, tmp_path):
     [
         {},
         {"heard_as": "0s:birdsong,1s:chirp,2s:none,3s:cricket"},
-        {"heard_as": "0s:music,2s:train"},
-        {"heard_as": "gurgling"},
+        extra({"heard_as": "0s:music,2s:train"}),
+        extra({"heard_as": "gurgling"}),
         {"region": "sky"},
     ],
 )
@@ -68,7 +69,7 @@ def test_the_command_prints_the_plan_of_the_page(
 @pytest.mark.parametrize(
     ("options", "seconds"),
     [
-        ("--preset pipeline --during 1s-3s", ["1.0 to 3.0"]),
+        extra("--preset pipeline --during 1s-3s", ["1.0 to 3.0"]),
         ("--preset pipeline --during 0s-1s,3s-4s", ["0.0 to 1.0", "3.0 to 4.0"]),
         ("--preset pipeline --sound-at 1.5s", ["1.5 to 4.0"]),
         ("--preset pipeline --during 1s-3s --text lava", ["1.0 to 3.0"]),

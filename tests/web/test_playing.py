@@ -22,12 +22,13 @@ from soundini.events import FrameDone
 from soundini.media.sound import load_sound
 from soundini.media.synthetic.sounds import crackle
 from soundini.media.video import Video
+from soundini.web.errors import MissingError
 from soundini.web.form import EditForm
-from soundini.web.limits import MissingError
-from soundini.web.playing import FramePlayer
+from soundini.web.frame_player import FramePlayer
 from soundini.web.service import EditService
+from thinning import extra
 
-from .conftest import ME, YOU, follow, frames_of, painted, serving, wait
+from .conftest import ME, YOU, follow, frames_of, painted, serving, synthetic, wait
 
 pytestmark = pytest.mark.long
 
@@ -66,7 +67,7 @@ def test_frames_come_in_order_from_where_one_stands(service, form):
 
 def test_frames_are_drawn_once(service, form, monkeypatch):
     list(service.play(ME, form))
-    monkeypatch.setattr("soundini.web.playing.FramePlayer._plan", None)
+    monkeypatch.setattr("soundini.web.frame_player.FramePlayer._plan", None)
     assert len(list(service.play(ME, form))) == 12
 
 
@@ -193,23 +194,21 @@ def test_fewer_and_smaller_frames_show_the_same_edit(service, form):
 
 
 def test_a_bang_within_the_first_frame_bursts_in_the_picture_of_an_explosion(service, form):
-    plain = service.small_frame(ME, form.video, 2, 256).astype(int)
+    plain = service.frame(ME, form.video, 2, 256).astype(int)
     assert np.abs(service.effect_picture(ME, form.video, 2, "explosion") - plain).mean() > 10
 
 
 def test_an_effect_has_a_picture_and_a_synthetic_sound(service, form):
-    plain = service.small_frame(ME, form.video, 2, 256).astype(int)
+    plain = service.frame(ME, form.video, 2, 256).astype(int)
     snow, fire = (service.effect_picture(ME, form.video, 2, name) for name in ("snow_wind", "fire"))
     assert np.abs(snow - plain).mean() > 5
     assert np.abs(snow.astype(int) - fire).mean() > 5
     with pytest.raises(MissingError):
         service.effect_picture(YOU, form.video, 2, "fire")
-    sound = service.effect_sound(ME, "snow_wind", 1)
+    sound = synthetic(service, "snow_wind", 1)
     assert sound.label == "snow and wind (synthetic).wav"
-    assert service.effect_sound(ME, "snow_wind", 1).id == sound.id
-    bang = load_sound(
-        service.uploads.find(ME, service.effect_sound(ME, "explosion", 2, [1.5]).id).path
-    )
+    assert synthetic(service, "snow_wind", 1).id == sound.id
+    bang = load_sound(service.uploads.find(ME, synthetic(service, "explosion", 2, [1.5]).id).path)
     assert np.flatnonzero(bang.samples[0])[0] / bang.sample_rate == pytest.approx(1.5, abs=0.01)
     styles = [
         service.effect_picture(ME, form.video, 2, "music", [f"style={s}"])
@@ -217,7 +216,7 @@ def test_an_effect_has_a_picture_and_a_synthetic_sound(service, form):
     ]
     assert np.abs(styles[0].astype(int) - styles[1]).mean() > 3
     with pytest.raises(ConfigError, match="rian"):
-        service.effect_sound(ME, "rian", 1)
+        synthetic(service, "rian", 1)
 
 
 @pytest.mark.parametrize(("name", "codec"), [("a.mts", "libx264"), ("a.mov", "mjpeg")])
@@ -242,12 +241,12 @@ def test_a_copy_for_browsers_has_the_same_frames_and_sound(service, tmp_path, na
 
 
 def test_a_stored_video_is_decoded_before_it_plays(service, form, tmp_path, monkeypatch):
-    monkeypatch.setattr("soundini.web.footage._PATIENCE", 0)
+    monkeypatch.setattr("soundini.web.preview_footage._MAX_WAIT_SECONDS", 0)
     clip = make.write_video(tmp_path / "stored.mp4", 3, size=(600, 900))
     video = service.uploads.keep(ME, "video", clip.read_bytes(), clip.name)
     form = form.model_copy(update={"video": video})
     list(service.read(ME, form))
-    service._player = FramePlayer(lambda *_: None, service._open, service.models)  # restarted
+    service._player = FramePlayer(service._open, service.models)  # restarted
     monkeypatch.setattr("soundini.scene.camera.CameraPath.add", None)
     assert list(service.read(ME, form))[-1] == 1
     monkeypatch.setattr("soundini.web.small_frames.open_again", None)
@@ -292,7 +291,7 @@ def test_a_large_video_is_drawn_smaller(service, form, tmp_path):
     assert change[:, 440:].mean() > 5 * change[:, :330].mean()
 
 
-@pytest.mark.parametrize("kind", ["fire", "thunderstorm"])
+@pytest.mark.parametrize("kind", ["fire", extra("thunderstorm")])
 def test_effects_are_played_where_they_are_in_the_original(tmp_path, kind):
     field = np.asarray(Image.fromarray(make.field()).resize((512, 288)))
     original = EditRequest(

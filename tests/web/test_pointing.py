@@ -17,12 +17,12 @@ from soundini.scene.mattes import Mattes, ParsedMattes
 from soundini.scene.objects.colours import ParsedPicture
 from soundini.scene.parser import load_parser
 from soundini.scene.parts import PARTS
-from soundini.web import footage, playing, small_frames
+from soundini.web import frame_player, preview_footage, small_frames
 from soundini.web.form import EditForm, FurtherSound
 from soundini.web.limits import Limits
 from soundini.web.service import EditService
 
-from .conftest import ME, YOU, frames_of, wait
+from .conftest import ME, YOU, frames_of, overlay_of, wait
 
 pytestmark = pytest.mark.long
 
@@ -88,7 +88,7 @@ def test_a_photograph_lasts_as_long_as_the_sound(service, form, tmp_path):
     form = EditForm(video=photo, sound=form.sound, heard_as="rain", masks=masks)
     assert service.hear(ME, form).seconds == pytest.approx(0.4)
     assert len(list(service.play(ME, form))) == service.estimate(ME, form).frames == 10
-    assert service.mask_overlay(ME, form).is_file()
+    assert overlay_of(service, form).is_file()
     job = wait(service, ME, service.submit(ME, form))
     assert frames_of(service.result(ME, job.id).video).shape == (10, 62, 94, 3)
     endless = form.model_copy(update={"end": "900s"})
@@ -96,7 +96,7 @@ def test_a_photograph_lasts_as_long_as_the_sound(service, form, tmp_path):
 
 
 def test_a_draft_plays_before_its_part_is_read(service, form, monkeypatch):
-    monkeypatch.setattr(footage, "_PATIENCE", 0)
+    monkeypatch.setattr(preview_footage, "_MAX_WAIT_SECONDS", 0)
     monkeypatch.setattr(small_frames, "LARGE", 0)
     form = form.model_copy(update={"end": "11"})
     decoded = []
@@ -169,7 +169,7 @@ def test_a_clicked_surface_is_found_by_the_mattes_of_the_download(service, form,
     assert quick.shape == make.field().shape[:2]
     assert (quick == PARTS.index("water")).mean() < 0.5
     monkeypatch.setattr(mattes, "has_large_parser", lambda: True)
-    monkeypatch.setattr(playing, "FineMattes", lambda plain, _: AllWater(plain.mattes.parser))
+    monkeypatch.setattr(frame_player, "FineMattes", lambda plain, _: AllWater(plain.mattes.parser))
     assert (service.named_parts(ME, form) == PARTS.index("water")).all()
     asked = form.model_copy(update={"settings": ("mattes=quick",)})
     assert np.array_equal(service.named_parts(ME, asked), quick)

@@ -6,7 +6,8 @@ from soundini.base.generators import finish
 from soundini.editing.files import prepare_edit
 from soundini.editing.models import ModelCache
 from soundini.web import jobs
-from soundini.web.job_runner import preparing_preview
+from soundini.web.job_runner import preparing_excerpt
+from thinning import extra
 
 from .conftest import ME, QUICK, SLOW, follow, frames_of, painted, running, wait
 
@@ -52,7 +53,9 @@ def test_a_preview_where_nothing_is_heard_says_so(service, form_for, tmp_path, s
     assert warnings[:1] == ([] if late else [WARNING])
 
 
-@pytest.mark.parametrize("masks", ["box", "tracked box", "held", "tracked", "box and painted"])
+@pytest.mark.parametrize(
+    "masks", [extra("box"), "tracked box", extra("held"), "tracked", "box and painted"]
+)
 def test_a_preview_sees_and_hears_what_the_whole_does(service, form_for, media, tmp_path, masks):
     fields = {"box": None} if masks in ("held", "tracked") else {}
     if masks != "box" and masks != "tracked box":
@@ -68,7 +71,7 @@ def test_a_preview_sees_and_hears_what_the_whole_does(service, form_for, media, 
     whole = prepare_edit(request, models.open(request))
     for frame in (2, 9, 23):
         preview = form.model_copy(update={"scope": "frame", "at": frame})
-        part = finish(preparing_preview(request, preview, models))
+        part = finish(preparing_excerpt(request, preview, models))
         index = frame - whole.frames[0]
         assert part.frames == [frame]
         masks_here, masks_there = (edit.passes[0].region.masks for edit in (part, whole))
@@ -86,7 +89,7 @@ def test_a_preview_where_the_mask_is_not(service, form_for):
 
 
 def test_a_preview_overtakes_an_edit_which_then_goes_on(service, form_for, monkeypatch):
-    monkeypatch.setattr(jobs, "TURN", 0.0)
+    monkeypatch.setattr(jobs, "MIN_TURN_SECONDS", 0.0)
     edit = service.submit(ME, form_for(service, settings=SLOW))
     before = running(service, ME, edit).step
     later = service.submit(ME, form_for(service))
@@ -106,15 +109,15 @@ def test_a_preview_overtakes_an_edit_which_then_goes_on(service, form_for, monke
 
 @pytest.mark.parametrize("end", ["cancel", "delete"])
 def test_an_edit_is_stopped_while_it_waits_for_a_preview(service, form_for, monkeypatch, end):
-    monkeypatch.setattr(jobs, "TURN", 0.0)
+    monkeypatch.setattr(jobs, "MIN_TURN_SECONDS", 0.0)
     edit = service.submit(ME, form_for(service, settings=SLOW, end="4"))
     running(service, ME, edit)
 
     def stopping(*arguments):
         getattr(service.queue, end)(ME, edit)
-        return preparing_preview(*arguments)
+        return preparing_excerpt(*arguments)
 
-    monkeypatch.setattr("soundini.web.job_runner.preparing_preview", stopping)
+    monkeypatch.setattr("soundini.web.job_runner.preparing_excerpt", stopping)
     assert wait(service, ME, service.submit(ME, form_for(service, scope="frame"))).state == "done"
     assert wait(service, ME, service.submit(ME, form_for(service, end="2"))).state == "done"
     left = [job.state for job in service.queue.jobs(ME) if job.id == edit]

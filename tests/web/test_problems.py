@@ -5,7 +5,7 @@ import pytest
 
 from soundini.errors import MediaError, Message, Option
 from soundini.web.form import EditForm
-from soundini.web.translation import LONGEST, translator_for
+from soundini.web.translation import MAX_MESSAGE_CHARS, translator_for
 from soundini.web.views import JobView, SavedMessage, Summary, from_json, to_json
 
 ENGLISH, KOREAN = translator_for("en"), translator_for("ko")
@@ -119,7 +119,7 @@ def test_what_is_too_long_is_cut(text):
             Message("{why}", {"why": text}),
             Message(EMPTY, {"file": text}),
         ):
-            assert 0 < len(translator.text(message)) <= LONGEST
+            assert 0 < len(translator.text(message)) <= MAX_MESSAGE_CHARS
 
 
 def test_a_long_value_is_cut_where_the_words_are_known():

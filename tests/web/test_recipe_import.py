@@ -16,8 +16,7 @@ from soundini.editing.request.edit import EditRequest, MaskRequest, preset_for
 from soundini.editing.request.record import Record
 from soundini.errors import ConfigError, MaskError
 from soundini.scene.masks.masks import read_mask_image
-from soundini.web.exported import exported_recipe
-from soundini.web.uploads import film_with, recipe_box
+from soundini.web.exported import exported_recipe, recipe_box
 from thinning import extra
 
 from .conftest import ME, YOU, frames_of, wait
@@ -194,7 +193,7 @@ def test_a_carried_mask_holds_nothing_of_the_photograph_that_it_was_cut_from(
     masks = [{"frame": 0, "file": put(service, ME, "mask", tmp_path / "cut.png")}]
     job_id = service.submit(ME, short_form(service, box=None, masks=masks))
     assert wait(service, ME, job_id).state == "done"
-    (carried,) = json.loads(service.embedded_recipe(ME, job_id))["carried_masks"].values()
+    (carried,) = json.loads(service.recipe(ME, job_id, with_names=False))["carried_masks"].values()
     assert b"Somebody" not in base64.b64decode(carried)
     pixels = np.array(Image.open(io.BytesIO(base64.b64decode(carried))))
     assert pixels[..., :3].min() == 255
@@ -205,7 +204,7 @@ def saved(service, job_id, path):
     """An edit as a browser saves it."""
     result = service.result(ME, job_id)
     path.write_bytes(
-        b"".join(film_with(result.video, recipe_box(json.dumps(exported_recipe(result.recipe)))))
+        result.video.read_bytes() + recipe_box(service.recipe(ME, job_id, with_names=False))
     )
     return path
 

@@ -6,11 +6,11 @@ import time
 import pytest
 
 from soundini.base import store
+from soundini.web.errors import MissingError
 from soundini.web.jobs import Keep
-from soundini.web.limits import MissingError
 from soundini.web.live_job import TICKET
 
-from .conftest import ME, QUICK, SLOW, YOU, running, wait
+from .conftest import ME, QUICK, SLOW, YOU, overlay_of, running, wait
 
 pytestmark = pytest.mark.long
 
@@ -37,7 +37,7 @@ def there(service, form, owner=ME):
 
 def test_uploads_that_nobody_used_are_deleted_and_others_are_not(service, form_for, rounds):
     old, young = form_for(service), form_for(service, YOU)
-    film = service.mask_overlay(ME, old)
+    film = overlay_of(service, old)
     for path in (*service.folder.glob(f"owners/*/files/{old.video}/about.json"), film):
         os.utime(path, (time.time() - 3 * DAY,) * 2)
     rounds(0, files=2)
@@ -52,7 +52,7 @@ def test_uploads_that_nobody_used_are_deleted_and_others_are_not(service, form_f
 def test_what_was_read_outlasts_the_server_and_goes_with_its_upload(
     service_in, short_form, monkeypatch, is_asked
 ):
-    monkeypatch.setattr("soundini.web.footage._PATIENCE", 0)
+    monkeypatch.setattr("soundini.web.preview_footage._MAX_WAIT_SECONDS", 0)
     service = service_in()
     form = short_form(service)
     list(service.read(ME, form))

@@ -13,7 +13,7 @@ from soundini.errors import ConfigError, MediaError
 from soundini.events import StepDone
 from soundini.media.video import Video
 from soundini.scene import tracking
-from soundini.web.limits import BusyError, MissingError
+from soundini.web.errors import BusyError, MissingError
 
 from .conftest import ME, SLOW, YOU, follow, frames_of, running, wait
 
@@ -86,13 +86,13 @@ def test_cancelled_within_a_step_and_resumed_to_the_same_bytes(service, form_for
     shutil.rmtree(store.folder())  # or nothing would be sampled again
     again = service.submit(ME, form)
     assert reached.wait(30)
-    assert service.queue.preview(ME, again).ndim == 3
+    assert service.queue.find(ME, again).preview.ndim == 3
     service.queue.cancel(ME, again)
     go_on.set()
     stopped = wait(service, ME, again)
     assert stopped.state == "cancelled"
     assert stopped.step == 3 < stopped.steps
-    assert service.queue.preview(ME, again) is None
+    assert service.queue.find(ME, again).preview is None
     with pytest.raises(MissingError, match="not done yet"):
         service.result(ME, again)
     service.queue.resume(ME, again)
@@ -187,7 +187,7 @@ def test_somebody_elses_job_is_none(service, short_form):
     for ask_for in (
         service.queue.job,
         service.queue.form,
-        service.queue.preview,
+        service.queue.find,
         service.queue.cancel,
         service.queue.resume,
         service.queue.delete,

@@ -7,8 +7,9 @@ import numpy as np
 import pytest
 
 import media_factory as make
+from soundini.web.ways import opening_silence
 
-from .conftest import ME, YOU, wait
+from .conftest import ME, YOU, synthetic, wait
 
 pytestmark = pytest.mark.long
 
@@ -29,15 +30,17 @@ def test_a_job_skips_opening_silence_unless_it_is_placed(
     job = wait(service, ME, service.submit(ME, form, is_placed=is_placed))
     assert (job.state == "done") == skips
     if skips:
-        assert job.form.settings[-1] == f"sound.offset={-service.silence(ME, form)}"
+        assert (
+            job.form.settings[-1] == f"sound.offset={-opening_silence(service.resolve(ME, form))}"
+        )
         assert "late.wav: its first 1." in str(job.summary.warnings[0])
 
 
 @pytest.mark.parametrize("hits", [(), (0.05,)])
 def test_an_export_brings_its_synthetic_sound_to_a_stranger(service, short_form, hits):
-    sound = service.effect_sound(ME, "explosion" if hits else "fire", 2, hits)
+    sound = synthetic(service, "explosion" if hits else "fire", 2, hits)
     form = short_form(service).model_copy(update={"sound": sound.id})
-    recipe = service.embedded_recipe(ME, wait(service, ME, service.submit(ME, form)).id)
+    recipe = service.recipe(ME, wait(service, ME, service.submit(ME, form)).id, with_names=False)
 
     def restored(text):
         file = service.uploads.add(YOU, "recipe", io.BytesIO(text.encode()), "a.json")

@@ -12,7 +12,7 @@ from soundini.errors import ConfigError
 from soundini.main import main
 from soundini.web.jobs import Keep
 
-from .conftest import ME, wait
+from .conftest import ME, overlay_of, wait
 
 EVERYWHERE = ("notes.txt", "holiday.mp4", "1 copy.png", ".draft.part.txt", "chair/000001.png")
 LOOK_ALIKES = (
@@ -45,7 +45,7 @@ def test_nothing_of_a_stranger_is_deleted_and_all_of_ours_is(
     service = service_in(home / "web")
     form = short_form(service)
     wait(service, ME, service.submit(ME, form))
-    service.mask_overlay(ME, form)
+    overlay_of(service, form)
     list(service.play(ME, short_form(service, effect="fire", settings=())))
     service.close()
     folders = [home, *(path for path in home.rglob("*") if path.is_dir())]

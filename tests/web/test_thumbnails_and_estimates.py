@@ -1,6 +1,8 @@
 """What can be looked at before an edit and of all edits: thumbnails, prices, examples, names."""
 
 import io
+from functools import partial
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -13,16 +15,16 @@ from soundini.media.video import Video
 from soundini.models.pack import embedded_pack
 from soundini.models.packs.debug import debug_pack
 from soundini.scene.parts import PARTS
+from soundini.web.errors import MissingError
+from soundini.web.estimates import LOADING_SECONDS, Estimator
 from soundini.web.examples import example_names
 from soundini.web.form import EditForm
-from soundini.web.limits import MissingError
 from soundini.web.overlays import OverlayState
-from soundini.web.pace import LOADING_SECONDS, Pace
-from soundini.web.take_samples import note_samples
+from soundini.web.stored_samples import list_samples
 from soundini.web.views import OverlayProgress
 from thinning import extra
 
-from .conftest import ME, QUICK, YOU, running, wait
+from .conftest import ME, QUICK, YOU, overlay_of, running, wait
 
 KNOWN = {"fire", "rain", "sea", "snow_wind", "thunderstorm", "underwater", "music", "paper"}
 
@@ -47,7 +49,7 @@ def test_a_strip_of_a_long_video_is_sought(tmp_path, service):
 
 
 def test_a_frame_is_shown_small(service, form_for):
-    assert service.small_frame(ME, form_for(service).video, 3, 48).shape == (32, 48, 3)
+    assert service.frame(ME, form_for(service).video, 3, 48).shape == (32, 48, 3)
 
 
 def test_a_frame_says_what_it_shows(service, tmp_path):
@@ -60,12 +62,12 @@ def test_a_frame_says_what_it_shows(service, tmp_path):
 
 
 def test_a_price_follows_the_speed_of_playing():
-    pace = Pace("embedded")
-    pace.calibrate(embedded_pack())
+    estimator = Estimator("embedded")
+    estimator.calibrate(embedded_pack())
     prices = []
     for seconds, processor_seconds in ((0.03, 0.03), (0.12, 0.03), (0.06, 0.06)):
-        pace.observe(seconds, processor_seconds)
-        prices.append(pace.seconds(load_preset("fast"), 100, 480 * 270))
+        estimator.learn_from_preview(seconds, processor_seconds)
+        prices.append(estimator.frames_seconds(load_preset("fast"), 100, 480 * 270, EditForm()))
     idle, busy, costly = prices
     assert busy == pytest.approx(4 * idle)
     assert 1.5 * idle < costly < 2 * idle
@@ -84,17 +86,28 @@ def test_a_price_is_told_once_something_was_measured(service, form_for):
 
 
 def test_a_take_is_promised_more_after_a_slow_one_and_less_for_a_clip_that_is_known(monkeypatch):
-    monkeypatch.setattr("soundini.web.pace.slowness", lambda: 3.0)
-    pace, recipe = Pace("embedded"), load_preset("pipeline")
-    pace.calibrate(embedded_pack())
+    monkeypatch.setattr("soundini.web.estimates.slowness", lambda: 3.0)
+    monkeypatch.setattr(Estimator, "_take_seconds", lambda *_: 40)
+    estimator, recipe = Estimator("embedded"), load_preset("pipeline")
+    estimator.calibrate(embedded_pack())
     form = EditForm(video="a" * 32, description="", generate=True, preset="pipeline")
 
     def promise(**changes):
-        return pace.take(pace.seconds(recipe, 24, 640 * 360, form.model_copy(update=changes)) + 40)
+        facts = SimpleNamespace(width=640, height=360, frame_rate=24)
+        edit = SimpleNamespace(
+            form=form.model_copy(update=changes),
+            facts=facts,
+            span=(0, 1),
+            recipe=recipe,
+            recipes=[recipe],
+            frame_count=24,
+            edited_frame_count=24,
+        )
+        return estimator.estimate(edit, 0, has_samples=False)
 
     first = promise() - 3 * LOADING_SECONDS
-    pace.learn_take(promise(), 4 * promise())
-    pace.note_take(form)
+    estimator.learn_from_sampling("take", 4)
+    estimator.remember_tracked_figures(form)
     assert promise(video="b" * 32) == pytest.approx(2 * first)
     assert promise(seed=1) < 1.66 * first
 
@@ -103,7 +116,7 @@ def test_the_samples_of_a_take_are_found_after_a_restart(service_in, short_form,
     service, sample = service_in(), tmp_path / "sample.safetensors"
     job = wait(service, ME, service.submit(ME, short_form(service)))
     sample.touch()
-    note_samples(service.queue.find(ME, job.id).folder, [sample])
+    list_samples(service.queue.find(ME, job.id).folder, [sample])
     service.close()
     service = service_in()
 
@@ -119,36 +132,36 @@ def test_the_samples_of_a_take_are_found_after_a_restart(service_in, short_form,
 
 def test_a_finished_edit_corrects_the_estimate(monkeypatch):
     monkeypatch.setattr("soundini.sampling.cost.time_network", lambda _: (0.01, 96))
-    pace = Pace("debug")
+    estimator = Estimator("debug")
     recipe = load_preset("fast")
-    pixels = 960 * 540
-    assert pace.seconds(recipe, 24, pixels) is None
-    pace.calibrate(debug_pack())
-    assert pace.seconds(recipe, 24, 4 * pixels) > pace.seconds(recipe, 24, pixels) > 0
-    before = pace.seconds(recipe, 24, pixels)
-    pace.learn(recipe, 4, pixels, 100.0)  # too few frames
-    assert pace.seconds(recipe, 24, pixels) == before
-    pace.learn(recipe, 24, pixels, 48.0)
-    assert pace.seconds(recipe, 12, pixels) == pytest.approx(24.0)
+    pixels, seconds = 960 * 540, partial(estimator.frames_seconds, form=EditForm())
+    assert seconds(recipe, 24, pixels) is None
+    estimator.calibrate(debug_pack())
+    assert seconds(recipe, 24, 4 * pixels) > seconds(recipe, 24, pixels) > 0
+    before = seconds(recipe, 24, pixels)
+    estimator.learn_from_drawing(recipe, 4, pixels, EditForm(), 100.0)  # too few frames
+    assert seconds(recipe, 24, pixels) == before
+    estimator.learn_from_drawing(recipe, 24, pixels, EditForm(), 48.0)
+    assert seconds(recipe, 12, pixels) == pytest.approx(24.0)
     twice = override(recipe, [f"sampling.steps={2 * recipe.sampling.steps}"])
-    assert 24 < pace.seconds(twice, 12, pixels) < 48
+    assert 24 < seconds(twice, 12, pixels) < 48
 
 
 @pytest.mark.long
 @pytest.mark.parametrize(
-    "names", [("fire", "paper", "snow_wind"), extra(KNOWN)], ids=["each kind", "all"]
+    "names", [("fire", "rain"), extra(KNOWN)], ids=["with and without a mask", "all"]
 )
 def test_examples_are_brought_once_and_are_edited(service_in, names):
     service = service_in()
     assert set(example_names()) == {*KNOWN, "material"}
     for name in names:
-        form = service.examples.bring(ME, name)
-        assert form == service.examples.bring(ME, name)
+        form = service.examples.add_to(ME, name)
+        assert form == service.examples.add_to(ME, name)
         assert (form.heard_as, form.generate) == (name.replace("paper", "fire"), name == "paper")
         assert 0.5 < service.hear(ME, form.model_copy(update={"heard_as": ""})).seconds < 3
     with pytest.raises(MissingError):
-        service.examples.bring(ME, "../fire")
-    form = service.examples.bring(YOU, "fire").model_copy(
+        service.examples.add_to(ME, "../fire")
+    form = service.examples.add_to(YOU, "fire").model_copy(
         update={"settings": QUICK, "scope": "frame", "heard_as": ""}
     )
     assert wait(service, YOU, service.submit(YOU, form)).state == "done"
@@ -220,28 +233,28 @@ def test_the_whole_frame_and_a_shape_at_once_are_refused(live, visitor):
 
 def test_an_overlay_tells_how_far_it_is_and_is_stopped(service, form_for, monkeypatch):
     form, seen = form_for(service, start="4"), []
-    check = OverlayState.check
+    check = OverlayState.raise_if_stopped
 
     def watched(drawing):
         check(drawing)
-        seen.append(service.overlay_state(ME).progress)
-        assert service.overlay_state(ME).picture(seen[-1].last).startswith(b"\xff\xd8")
+        seen.append(service.overlays.state(ME).progress)
+        assert service.overlays.state(ME).jpeg(seen[-1].last).startswith(b"\xff\xd8")
         for owner, index in ((ME, 3), (ME, seen[-1].last + 1), (YOU, 4)):
-            assert service.overlay_state(owner).picture(index) is None
-        assert service.overlay_state(YOU).progress == OverlayProgress()
+            assert service.overlays.state(owner).jpeg(index) is None
+        assert service.overlays.state(YOU).progress == OverlayProgress()
         if len(seen) == 5:
-            service.overlay_state(ME).stopped = True
+            service.overlays.state(ME).stopped = True
 
-    monkeypatch.setattr(OverlayState, "check", watched)
+    monkeypatch.setattr(OverlayState, "raise_if_stopped", watched)
     with pytest.raises(MaskError, match="was stopped"):
-        service.mask_overlay(ME, form)
+        overlay_of(service, form)
     assert [told.share for told in seen] == pytest.approx([n / 20 for n in range(1, 6)])
     assert [(told.first, told.last) for told in seen] == [(4, 4 + n) for n in range(5)]
-    assert service.overlay_state(ME).progress == OverlayProgress()
-    assert service.overlay_state(ME).picture(4) is None
+    assert service.overlays.state(ME).progress == OverlayProgress()
+    assert service.overlays.state(ME).jpeg(4) is None
     assert not list(service.folder.rglob("overlays/*.mp4"))
     monkeypatch.undo()
-    assert service.mask_overlay(ME, form).is_file()
+    assert overlay_of(service, form).is_file()
 
 
 def test_the_curve_is_bent_by_hand(service, form_for):
@@ -256,9 +269,9 @@ def test_the_curve_is_bent_by_hand(service, form_for):
 
 
 def test_the_promise_for_a_material_nears_what_it_takes(monkeypatch):
-    monkeypatch.setattr("soundini.web.pace._product_seconds", lambda: (0.005, 3.0))
-    pace, recipe = Pace("embedded"), load_preset("paper-cpu")
-    assert 30 < pace.describing(recipe) < 180
+    monkeypatch.setattr("soundini.web.estimates._product_seconds", lambda: 0.005)
+    estimator, recipe = Estimator("embedded"), load_preset("paper-cpu")
+    assert 30 < estimator.material_seconds(recipe) < 180
     for _ in range(4):
-        pace.learn_describing(pace.describing(recipe), 300)
-    assert pace.describing(recipe) == pytest.approx(300, rel=0.15)
+        estimator.learn_from_sampling("material", 300 / estimator.material_seconds(recipe))
+    assert estimator.material_seconds(recipe) == pytest.approx(300, rel=0.15)

@@ -11,8 +11,9 @@ from PIL import Image
 
 import media_factory as make
 from soundini.errors import MaskError
+from soundini.web.errors import BusyError
 from soundini.web.guard import Credentials
-from soundini.web.limits import MIB, BusyError
+from soundini.web.limits import MIB
 from soundini.web.live_job import TICKET
 from soundini.web.translation import translator_for
 

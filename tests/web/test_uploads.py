@@ -7,7 +7,8 @@ import pytest
 
 import media_factory as make
 from soundini.errors import ConfigError, MediaError
-from soundini.web.limits import MIB, MissingError, TooLargeError
+from soundini.web.errors import MissingError, TooLargeError
+from soundini.web.limits import MIB
 from soundini.web.uploads import clean_label
 
 from .conftest import ME, YOU, wait
@@ -202,7 +203,7 @@ def test_ids_that_are_none(service, name):
         with pytest.raises(MissingError, match="there is no such job"):
             ask(ME, name)
     with pytest.raises(MissingError):
-        service.overlay(ME, name)
+        service.overlays.find(ME, name)
 
 
 def test_somebody_elses_file_is_none(service, media, form_for):
@@ -219,10 +220,10 @@ def test_frames_are_those_of_the_video(service, media):
     stored = add(service, media / "clip.mp4", "video")
     facts = service.uploads.facts(ME, stored.id)
     assert (facts.width, facts.height, facts.frames, facts.has_sound) == (96, 64, 24, True)
-    assert make.psnr(service.frame(ME, stored.id, 7), make.moving_frames(24)[7]) > 25
+    assert make.psnr(service.frame(ME, stored.id, 7, 96), make.moving_frames(24)[7]) > 25
     for index in (-1, 24):
         with pytest.raises(ConfigError, match=f"no frame {index}"):
-            service.frame(ME, stored.id, index)
+            service.frame(ME, stored.id, index, 96)
 
 
 @pytest.mark.skipif(os.name != "posix", reason="POSIX rights")

@@ -46,9 +46,9 @@ def chromium():
     return found
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture(scope="package")
 def browser(chromium):
-    """That browser, running; closed after each module, because its event loop would disturb other tests."""
+    """That browser, running; closed after the last test of this folder, because its event loop would disturb other tests."""
     from playwright.sync_api import sync_playwright
 
     with sync_playwright() as playwright:
@@ -137,7 +137,7 @@ def pollen(scene, canvas):
 """
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def server(chromium, tmp_path_factory):
     """The server as a user starts it, with a package that adds an effect; its visitors know nothing of each other."""
     from web_server import Server

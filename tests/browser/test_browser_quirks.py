@@ -10,10 +10,37 @@ PLAYS_INLINE = (
 )
 
 
-def test_films_play_in_the_page_and_in_a_tab_of_their_own(visit, media, tmp_path):
+def test_links_masks_and_films(visit, media, tmp_path):
     visitor = visit()
     visitor.choose("video", media[0])
     visitor.frame(0)
+    a_link_from_elsewhere_leads_to_ones_own_work(visitor, tmp_path)
+    a_mask_may_be_almost_opaque(visitor, tmp_path)
+    films_play_in_the_page_and_in_a_tab_of_their_own(visitor)
+
+
+def a_link_from_elsewhere_leads_to_ones_own_work(visitor, folder):
+    before = visitor.context.cookies()
+    elsewhere = folder / "chat.html"
+    elsewhere.write_text(f'<a href="{visitor.address}">my edit</a>')
+    visitor.page.goto(elsewhere.as_uri())
+    visitor.page.get_by_text("my edit").click()
+    visitor.frame(0)
+    assert visitor.context.cookies() == before
+
+
+def a_mask_may_be_almost_opaque(visitor, folder):
+    """Safari's private windows change the alpha of a canvas a little."""
+    image = np.zeros((120, 160, 4), np.uint8)
+    image[..., 3] = 252
+    image[:, :80, :3] = 255
+    Image.fromarray(image).save(folder / "mask.png")
+    visitor.drop_mask(folder / "mask.png")
+    visitor.until_painted((0.25, 0.5))
+    assert visitor.painted((0.75, 0.5)) == [0]
+
+
+def films_play_in_the_page_and_in_a_tab_of_their_own(visitor):
     films = visitor.page.evaluate(PLAYS_INLINE)
     assert films
     assert all(films)  # an iPhone covers the page with others
@@ -40,31 +67,3 @@ def test_what_only_the_server_reads_is_played(visit, tmp_path):
     )
     visitor.until("document.querySelector('.timeline audio').currentTime > 0.05")
     assert visitor.trouble == []
-
-
-def test_a_link_from_elsewhere_leads_to_ones_own_work(visit, media, tmp_path):
-    visitor = visit()
-    visitor.choose("video", media[0])
-    visitor.frame(0)
-    before = visitor.context.cookies()
-    elsewhere = tmp_path / "chat.html"
-    elsewhere.write_text(f'<a href="{visitor.address}">my edit</a>')
-    visitor.page.goto(elsewhere.as_uri())
-    visitor.page.get_by_text("my edit").click()
-    visitor.frame(0)
-    assert visitor.context.cookies() == before
-
-
-def test_a_mask_may_be_almost_opaque(visit, media, tmp_path):
-    """Safari's private windows change the alpha of a canvas a little."""
-    picture = np.zeros((120, 160, 4), np.uint8)
-    picture[..., 3] = 252
-    picture[:, :80, :3] = 255
-    mask = tmp_path / "mask.png"
-    Image.fromarray(picture).save(mask)
-    visitor = visit()
-    visitor.choose("video", media[0])
-    visitor.frame(0)
-    visitor.drop_mask(mask)
-    visitor.until_painted((0.25, 0.5))
-    assert visitor.painted((0.75, 0.5)) == [0]

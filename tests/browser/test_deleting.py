@@ -3,10 +3,11 @@
 import pytest
 from playwright.sync_api import expect
 
+from thinning import extra
 from web_visitor import BEYOND, LONG, SCREENS
 
 
-@pytest.mark.parametrize("screen", ["desktop", "phone"])
+@pytest.mark.parametrize("screen", [extra("desktop"), "phone"])
 def test_deleted_edits_and_drafts_outlast_a_reload_until_the_bin_is_emptied(
     visit, media, axe, screen
 ):

@@ -6,6 +6,7 @@ import pytest
 from playwright.sync_api import Error, expect
 
 import media_factory as make
+from soundini.media.synthetic.sounds import crackle
 from thinning import extra
 from web_visitor import LONG, SCREENS, STROKE
 
@@ -84,6 +85,18 @@ def test_a_download_that_fails_says_why_and_is_not_tried_for_ever(visit, media):
         visitor.save("film")
         page.locator(".download .problem").get_by_text(words).wait_for(timeout=20_000)
         assert len(asked) == count
+    an_unexpected_error_is_shown_and_not_tried_again(visitor)
+
+
+def an_unexpected_error_is_shown_and_not_tried_again(visitor):
+    visitor.drawn()
+    broken = "function () { throw new TypeError('no blobs'); }"
+    # The frames that are still arriving would fail too.
+    visitor.page.evaluate(f"addEventListener('input', () => window.Blob = {broken}, true)")
+    visitor.page.get_by_role("slider", name="Amount", exact=True).fill("0.5")
+    visitor.page.get_by_text("Something went wrong: no blobs").wait_for()
+    visitor.page.wait_for_timeout(4000)  # a lost connection is tried again by then
+    assert "no blobs" in visitor.uncaught.pop()
 
 
 def one_frame_is_seen_in_several_ways(visitor):
@@ -128,26 +141,17 @@ def test_cancel_never_turns_into_another_button_and_delete_is_undone(visit, serv
     assert visitor.trouble == []
 
 
-def test_a_short_sound_is_warned_about_before_it_is_paid_for(visit, media, tmp_path):
-    from soundini.media.synthetic.sounds import crackle
-
-    short = make.write_sound(tmp_path / "short.wav", crackle(0.4).samples, 44_100)
-    visitor = visit().bring((media[0], short))
-    visitor.page.get_by_text("The sound ends after").wait_for()
-    visitor.click("Repeat a short sound", within=".heard")
-    visitor.page.get_by_text("The sound ends after").wait_for(state="hidden")
-    assert visitor.trouble == []
-
-
-def test_what_is_dropped_together_arrives_together(visit, media, tmp_path):
+def test_what_is_dropped_together_arrives_and_a_short_sound_is_warned_about(visit, media, tmp_path):
     """Also on the field that asks for a video, and where the browser does not know the sound's type."""
-    unknown = tmp_path / "fire.caf"
-    unknown.write_bytes(media[1].read_bytes())
+    short = make.write_sound(tmp_path / "short.wav", crackle(0.4).samples, 44_100)
     visitor = visit()
-    visitor.drop(media[0], unknown, onto=".drop-here")
+    visitor.drop(media[0], short.rename(tmp_path / "fire.caf"), onto=".drop-here")
     visitor.page.locator(".pill-name").get_by_text("fire.caf").wait_for()
     visitor.frame(0)
     visitor.heard()
+    visitor.page.get_by_text("The sound ends after").wait_for()
+    visitor.click("Repeat a short sound", within=".heard")
+    visitor.page.get_by_text("The sound ends after").wait_for(state="hidden")
     assert visitor.trouble == []
 
 
@@ -201,18 +205,6 @@ def test_what_was_painted_comes_back_from_everything(visit, media, tmp_path):
     first.reload()
     visitor.until_painted((0.5, 0.55))
     assert visitor.trouble == []
-
-
-def test_an_unexpected_error_is_shown_and_not_tried_again(visit, media):
-    visitor = visit().bring(media)
-    visitor.drawn()
-    broken = "function () { throw new TypeError('no blobs'); }"
-    # The frames that are still arriving would fail too.
-    visitor.page.evaluate(f"addEventListener('input', () => window.Blob = {broken}, true)")
-    visitor.page.get_by_role("slider", name="Amount", exact=True).fill("0.5")
-    visitor.page.get_by_text("Something went wrong: no blobs").wait_for()
-    visitor.page.wait_for_timeout(4000)  # a lost connection is tried again by then
-    assert "no blobs" in visitor.uncaught.pop()
 
 
 def test_starting_over_keeps_the_draft(visit, media, axe):

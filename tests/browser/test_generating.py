@@ -58,7 +58,8 @@ def downloaded(visitor):
         return download.value.suggested_filename, np.stack([each.rgb for each in film.frames()])
 
 
-@pytest.mark.parametrize("screen", [extra("desktop"), "phone"])
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("screen", SCREENS)
 def test_four_clicks_give_a_film_by_the_papers_method(arrive, field, media, axe, screen):
     visitor = arrive(screen).bring((field, media[1]))
     page = visitor.page
@@ -84,6 +85,7 @@ def test_four_clicks_give_a_film_by_the_papers_method(arrive, field, media, axe,
     assert visitor.trouble == []
 
 
+@pytest.mark.exhaustive
 def test_late_events_do_not_set_the_progress_back(arrive, server, field, media):
     visitor = arrive().bring((field, media[1])).set(*TINY)
     page, streams = visitor.page, []
@@ -226,7 +228,10 @@ def test_a_long_clip_is_generated_under_a_short_bar_and_downloaded_whole(
     assert page.locator(".clock .total").inner_text().endswith("12.0 s")
     assert page.evaluate(BEYOND) == visitor.faults(axe) == []
     visitor.set(*TINY)
+    page.evaluate(WATCH_PROGRESS)
     visitor.generate()
+    shares = [share for share, _ in page.evaluate("told") if share]
+    assert shares == sorted(shares) != []
     with page.expect_download(timeout=LONG) as download:
         visitor.save("film")
     assert visitor.clicks == 4
@@ -242,9 +247,23 @@ def test_a_long_clip_is_generated_under_a_short_bar_and_downloaded_whole(
     parts = {(one.url, one.post_data_json["start"], one.post_data_json["end"]) for one in asked}
     assert [(url, a, b) for url, a, b in parts if int(b or 24) - int(a or 0) > 7] == []
     assert visitor.trouble == []
+    a_failed_take_says_why_after_a_reload(visitor)
 
 
-@pytest.mark.parametrize("screen", ["desktop", "phone"])
+def a_failed_take_says_why_after_a_reload(visitor):
+    def failed(route):
+        jobs = route.fetch().json()
+        route.fulfill(json=[job | {"state": "failed", "error": "no memory"} for job in jobs])
+
+    visitor.page.route("**/api/v1/jobs", failed)
+    visitor.page.reload()
+    visitor.page.locator(".making").get_by_text("It did not work: No memory").wait_for()
+    assert visitor.page.locator(".making").get_by_role("button", name="Resume").is_visible()
+    visitor.page.unroute_all(behavior="ignoreErrors")
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("screen", SCREENS)
 def test_no_hint_covers_the_handle_of_the_wipe(arrive, long_clip, screen):
     visitor = arrive(screen).bring(long_clip)
     bar_is_placed(visitor)
@@ -280,6 +299,7 @@ def test_the_first_bar_follows_the_sound_until_it_is_moved(arrive, long_clip, tm
     assert span[0] == 1
 
 
+@pytest.mark.exhaustive
 def test_a_stored_part_keeps_its_take_until_the_whole_clip_is_asked_for(arrive, long_clip):
     visitor = arrive().bring(long_clip).set(*TINY)
     page = visitor.page
@@ -332,6 +352,7 @@ def test_an_unsure_sound_is_corrected_beside_generate(arrive, field, media):
     assert visitor.trouble == []
 
 
+@pytest.mark.exhaustive
 def test_a_silent_part_is_not_generated(arrive, field, tmp_path):
     late = np.pad(np.random.default_rng(0).uniform(-0.6, 0.6, (1, 16_000)), ((0, 0), (48_000, 0)))
     sound = make.write_sound(tmp_path / "late.wav", late.astype(np.float32), 16_000)
@@ -344,6 +365,7 @@ def test_a_silent_part_is_not_generated(arrive, field, tmp_path):
     assert visitor.jobs() == []
 
 
+@pytest.mark.exhaustive
 def test_a_quiet_opening_is_moved_by_a_button_and_only_then(arrive, field, tmp_path):
     swell = np.random.default_rng(0).uniform(-0.6, 0.6, (1, 80_000)).astype(np.float32)
     swell[:, :48_000] *= 0.05
@@ -367,6 +389,7 @@ def test_generate_asks_for_all_of_its_models(visit, field, media):
     assert visitor.jobs() == []
 
 
+@pytest.mark.exhaustive
 def test_a_stored_project_of_keyframes_runs_by_the_papers_method(arrive, field, media):
     visitor = arrive().bring((field, media[1])).set(*TINY)
     page = visitor.page
@@ -379,6 +402,7 @@ def test_a_stored_project_of_keyframes_runs_by_the_papers_method(arrive, field, 
     assert visitor.trouble == []
 
 
+@pytest.mark.exhaustive
 def test_an_instant_effect_stays_instant_unless_a_typed_method_says_otherwise(arrive, field, media):
     visitor = arrive().bring((field, media[1]))
     visitor.pick("rain")
@@ -400,6 +424,7 @@ def test_an_instant_effect_stays_instant_unless_a_typed_method_says_otherwise(ar
     assert visitor.trouble == []
 
 
+@pytest.mark.exhaustive
 def test_an_object_is_followed_only_from_its_click_to_the_bar(arrive, long_clip):
     visitor = arrive().bring(long_clip)
     bar_is_placed(visitor)

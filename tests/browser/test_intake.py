@@ -1,6 +1,6 @@
 """Files come in any order, together or one at a time, and the page says what became of each."""
 
-from itertools import permutations
+from itertools import permutations, product
 
 import numpy as np
 import pytest
@@ -12,6 +12,7 @@ from web_visitor import DRAFT, LONG, SCREENS, STROKE, Visitor
 
 ORDERS = [*permutations(("clip", "sound", "export"))]
 ONE_AT_A_TIME, TOGETHER = ([sign.join(order) for order in ORDERS] for sign in " +")
+USUAL_ORDERS = ("export sound clip", False), ("clip sound export", True)
 TOLD = ".notice:not([hidden]), .toast"
 EDIT = f"""(({{ video, sound, heardAs, strength, layers, others, waiting }}) =>
     [video?.label, sound?.label, heardAs, strength, layers?.length, others?.length, waiting])({DRAFT})"""
@@ -44,9 +45,12 @@ def files(browser, server, media, tmp_path_factory):
     return {"clip": media[0], "sound": media[1], "export": export, "other": (other, rain)}
 
 
-@pytest.mark.parametrize("is_open", [False, True], ids=["empty", "over a draft"])
 @pytest.mark.parametrize(
-    "drops", [*ONE_AT_A_TIME, TOGETHER[0], TOGETHER[-1], *map(extra, TOGETHER[1:-1])]
+    ("drops", "is_open"),
+    [
+        case if case in USUAL_ORDERS else extra(*case)
+        for case in product([*ONE_AT_A_TIME, *TOGETHER], [False, True])
+    ],
 )
 def test_an_edit_comes_back_in_every_order(visit, files, drops, is_open):
     visitor = visit()
@@ -73,10 +77,15 @@ def test_chosen_files_and_those_that_are_here_already_change_nothing_more(visit,
     visitor.drop(*media)
     told(visitor, "fire.wav is here already")
     assert visitor.page.evaluate(DRAFT) == before
+    visitor.drop(files["export"])
+    visitor.click("Edit this video itself")
+    visitor.page.locator(".pill[data-kind=video]").get_by_text("export.mp4").wait_for()
 
 
-@pytest.mark.parametrize("screen", ["desktop", "phone"])
-@pytest.mark.parametrize("has_torch", [False, True])
+@pytest.mark.parametrize(
+    ("screen", "has_torch"),
+    [("phone", False), extra("phone", True), extra("desktop", False), extra("desktop", True)],
+)
 def test_a_sound_comes_first_and_the_page_asks_for_a_video(visit, media, axe, screen, has_torch):
     visitor = visit(has_torch=has_torch, **SCREENS[screen])
     visitor.choose("sound", media[1])
@@ -92,6 +101,7 @@ def test_a_sound_comes_first_and_the_page_asks_for_a_video(visit, media, axe, sc
     assert not visitor.page.locator(".notice").is_visible()
 
 
+@pytest.mark.exhaustive
 def test_an_export_needs_only_its_clip_if_its_sound_was_synthetic(visit, media, tmp_path):
     author, other = visit(), visit()
     author.choose("video", media[0])
@@ -121,6 +131,7 @@ def test_a_pale_picture_is_asked_about_and_a_mask_waits_for_its_clip(visit, medi
     assert download.value.suggested_filename.endswith("synthetic.png")
 
 
+@pytest.mark.exhaustive
 def test_wrong_files_are_named_and_the_right_ones_still_bring_the_edit_back(visit, files):
     visitor = visit()
     for path in (files["export"], *files["other"]):
@@ -133,12 +144,14 @@ def test_wrong_files_are_named_and_the_right_ones_still_bring_the_edit_back(visi
     assert visitor.page.evaluate(EDIT) == [files["clip"].name, "fire.wav", "rain", 0.5, 1, 0, None]
 
 
+@pytest.mark.exhaustive
 def test_a_second_sound_is_said_to_get_a_bar(visit, files, media):
     visitor = visit().bring(media)
     visitor.drop(files["other"][1], onto=".pill[data-kind=video]")
     told(visitor, "rain.wav got a bar of its own")
 
 
+@pytest.mark.exhaustive
 def test_the_silence_before_a_sound_is_skipped_on_the_timeline(visit, media, tmp_path):
     samples = np.hstack([np.zeros((1, 88_200), np.float32), shower(2.0).samples[:1]])
     visitor = visit().bring((media[0], make.write_sound(tmp_path / "late.wav", samples, 44_100)))

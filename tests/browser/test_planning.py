@@ -11,8 +11,6 @@ from soundini.media.synthetic.sounds import crackle, surf
 from thinning import extra
 from web_visitor import BEYOND, DRAFT, LONG, PLAYS, SCREENS, SHADED, TINY
 
-BOTH_SCREENS = pytest.mark.parametrize("screen", ["desktop", "phone"])
-
 MEADOW = "a meadow of colourful wild flowers"
 WAVES = "deep blue ocean waves"
 FOUND = {"lightning": "thunderstorm", "storm": "thunderstorm", "ocean": "sea", "flames": "fire"}
@@ -71,7 +69,6 @@ def border(visitor):
     return float(visitor.page.locator(".border").get_attribute("aria-valuenow"))
 
 
-@BOTH_SCREENS
 def test_one_passage_is_corrected_and_the_other_stays(visitor, screen, axe):
     page = visitor.page
     visitor.go_to(6)
@@ -110,6 +107,7 @@ def test_one_passage_is_corrected_and_the_other_stays(visitor, screen, axe):
     assert page.evaluate(BEYOND) == visitor.faults(axe) == []
 
 
+@pytest.mark.exhaustive
 def test_a_choice_waits_for_the_plan_that_it_refers_to(visitor):
     page, held = visitor.page, []
     page.get_by_label("End of the bar").press("Shift+ArrowLeft")
@@ -135,9 +133,11 @@ def offered(visitor):
     return [" ".join(each.split()) for each in tiles.all_inner_texts()]
 
 
-@BOTH_SCREENS
+@pytest.mark.parametrize("screen", [extra("desktop"), "phone"])
 def test_one_picker_has_pictures_effects_and_materials(visitor, axe):
     page = visitor.page
+    grip = page.get_by_label("End of the bar").bounding_box()["width"]
+    assert grip >= (24 if visitor.has_touch else 12)
     assert not page.locator(".tile:visible").count()
     search(visitor, 1, "sea")
     found = offered(visitor)
@@ -164,9 +164,13 @@ def test_one_picker_has_pictures_effects_and_materials(visitor, axe):
     assert page.locator(".picker .tile[aria-pressed=true]").get_attribute("value") == "gold"
     visitor.click("As heard")
     plan(visitor, "→")
-    assert page.locator(".generate").is_visible()
+    page.route("**/api/v1/clip", lambda _: None)
+    page.locator(".generate").click()
+    page.locator(".making").get_by_text("Starting").wait_for()  # before the server has answered
+    assert visitor.jobs() == []
 
 
+@pytest.mark.exhaustive
 def test_an_instant_effect_is_the_same_in_the_card_the_sketch_and_the_take(visitor):
     page = visitor.set(*TINY).page
     visitor.go_to(6)
@@ -191,6 +195,7 @@ def test_an_instant_effect_is_the_same_in_the_card_the_sketch_and_the_take(visit
     visitor.drawn()
 
 
+@pytest.mark.exhaustive
 def test_the_outline_of_a_background_leaves_out_animals_by_the_mattes_of_the_take(visitor):
     def as_backdrop(route):
         route.fulfill(json=[x | {"region": "background"} for x in route.fetch().json()])
@@ -204,6 +209,7 @@ def test_the_outline_of_a_background_leaves_out_animals_by_the_mattes_of_the_tak
     page.unroute_all(behavior="ignoreErrors")
 
 
+@pytest.mark.exhaustive
 def test_words_paint_one_passage(visitor):
     page = visitor.set(*TINY).page
     search(visitor, 6, "blue tulips")
@@ -259,25 +265,7 @@ def test_a_take_is_repaired_without_sampling_and_keeps_its_name(visitor, server)
     assert "variant" not in page.locator(".gallery").inner_text()
 
 
-def test_a_failed_take_says_why_after_a_reload(visitor):
-    def failed(route):
-        jobs = route.fetch().json()
-        route.fulfill(json=[job | {"state": "failed", "error": "no memory"} for job in jobs])
-
-    visitor.set(*TINY).generate()
-    visitor.page.route("**/api/v1/jobs", failed)
-    visitor.page.reload()
-    visitor.page.locator(".making").get_by_text("It did not work: No memory").wait_for()
-    assert visitor.page.locator(".making").get_by_role("button", name="Resume").is_visible()
-    visitor.page.unroute_all(behavior="ignoreErrors")
-
-
-@BOTH_SCREENS
-def test_a_bar_has_grips_for_a_finger(visitor):
-    width = visitor.page.get_by_label("End of the bar").bounding_box()["width"]
-    assert width >= (24 if visitor.has_touch else 12)
-
-
+@pytest.mark.exhaustive
 def test_a_take_waits_for_its_frames_and_shows_its_warnings(visitor):
     page, held = visitor.set(*TINY, "sound.offset=-0.6").page, []
     page.route(re.compile(r"/plays\?.*job=\w"), lambda route: held.append(route))
@@ -291,10 +279,3 @@ def test_a_take_waits_for_its_frames_and_shows_its_warnings(visitor):
     held[-1].continue_()
     page.unroute_all()
     visitor.until(PLAYS)
-
-
-def test_the_first_take_says_at_once_that_it_starts(visitor):
-    visitor.page.route("**/api/v1/clip", lambda _: None)
-    visitor.page.locator(".generate").click()
-    visitor.page.locator(".making").get_by_text("Starting").wait_for()
-    assert visitor.jobs() == []

@@ -68,7 +68,19 @@ def test_space_plays_the_edit_and_keys_move_through_it(film):
         film.until(f"{DRAFT}.frame === {frame}")
     page.keyboard.press("i")
     film.until(f"{DRAFT}.span?.[0] === 1 && {DRAFT}.start === null")
+    the_player_is_muted_and_the_film_keeps_its_sound(film)
     assert film.trouble == []
+
+
+def the_player_is_muted_and_the_film_keeps_its_sound(film):
+    muted = "[...document.querySelectorAll('audio, .stage video')].every(one => one.muted)"
+    audio = film.page.evaluate(f"{DRAFT}.audio")
+    film.click("Mute the player")
+    film.click("Play the edit")
+    film.until(muted)
+    film.click("Mute the player")
+    film.until("!document.querySelector('audio').muted")
+    assert film.page.evaluate(f"{DRAFT}.audio") == audio
 
 
 NOTE_FRAMES = """() => { const edited = document.querySelector(".stage .edited");
@@ -89,6 +101,7 @@ def busy():
         process.kill()
 
 
+@pytest.mark.exhaustive
 def test_frames_are_shown_in_order_while_another_program_works(busy, film):
     """Also after a change while it plays."""
     film.page.evaluate(NOTE_FRAMES)
@@ -184,14 +197,3 @@ def test_uneven_frames_are_at_their_own_times(visit, tmp_path):
     assert page.evaluate(f"{DRAFT}.span") == [1, 4]
     assert heard.value.json()["seconds"] == pytest.approx(1, abs=0.01)
     assert visitor.trouble == []
-
-
-def test_the_player_is_muted_and_the_film_keeps_its_sound(film):
-    muted = "[...document.querySelectorAll('audio, .stage video')].every(one => one.muted)"
-    audio = film.page.evaluate(f"{DRAFT}.audio")
-    film.click("Mute the player")
-    film.click("Play the edit")
-    film.until(muted)
-    film.click("Mute the player")
-    film.until("!document.querySelector('audio').muted")
-    assert film.page.evaluate(f"{DRAFT}.audio") == audio

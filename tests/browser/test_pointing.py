@@ -5,6 +5,7 @@ from PIL import Image
 
 import media_factory as make
 import paper_factory
+from thinning import extra
 from web_visitor import BEYOND, DRAFT, LONG, SCREENS
 
 BRIEF = ("region.size=64", "guidance.augment.views=1")
@@ -12,7 +13,7 @@ SUBMIT = """form => fetch("/api/v1/jobs", { method: "POST", headers: { "content-
     body: JSON.stringify(form) }).then(answer => answer.json())"""
 
 
-@pytest.mark.parametrize("screen", SCREENS)
+@pytest.mark.parametrize("screen", ["desktop", extra("phone")])
 def test_a_fire_is_dragged_and_lightning_is_timed(visit, media, axe, tmp_path, screen):
     Image.fromarray(make.field()).save(tmp_path / "field.png")
     by_touch = screen == "phone"
@@ -97,6 +98,7 @@ def test_a_sound_that_no_effect_draws_leads_to_the_picker(visit, media):
     assert visitor.trouble == []
 
 
+@pytest.mark.exhaustive
 def test_a_stored_project_plays_the_material_that_was_sampled_for_it(visit, server, media):
     visitor = visit().bring(media).set("sampling.steps=2", *BRIEF)
     page, draft = visitor.page, visitor.page.evaluate(DRAFT)

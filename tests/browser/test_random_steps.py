@@ -9,7 +9,6 @@ from soundini.media.synthetic.sounds import shower
 from thinning import extra
 from web_visitor import DRAFT, LONG, SCREENS, STROKE
 
-STEPS = 200
 CHOICES = ("fire", "effects"), ("rain", "effects"), ("sea", "effects"), ("gold", "materials")
 IS_IDLE = """import(document.querySelector("script[type=module]").src.replace("main", "uploads"))
     .then(({ isUnderway }) => !isUnderway())"""
@@ -129,8 +128,8 @@ def check(draft, shown):
             assert chosen in shown["card"]
 
 
-@pytest.mark.parametrize("seed", [0, *map(extra, range(1, 6))])
-def test_random_steps(visit, media, tmp_path, seed):
+@pytest.mark.parametrize(("seed", "steps"), [(0, 25), *(extra(seed, 200) for seed in range(6))])
+def test_random_steps(visit, media, tmp_path, seed, steps):
     visitor = visit(**SCREENS["desktop"]).bring(media)
     with visitor.page.expect_download(timeout=LONG) as download:
         visitor.save("film")
@@ -144,7 +143,7 @@ def test_random_steps(visit, media, tmp_path, seed):
         make.write_image(tmp_path / "mask.png", make.disc_mask((120, 160))),
     ]
     wanderer, taken = Wanderer(visitor, files, seed), []
-    for _ in range(STEPS):
+    for _ in range(steps):
         try:
             taken.append(wanderer.step())
             assert visitor.uncaught == []

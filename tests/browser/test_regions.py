@@ -1,6 +1,7 @@
 """From an upload to a decoded download, for each way and each kind of region."""
 
 import json
+from itertools import product
 
 import cv2
 import pytest
@@ -8,7 +9,7 @@ import pytest
 import media_factory as make
 import paper_factory
 from soundini.media.video import Video
-from thinning import crossed
+from thinning import extra
 from web_visitor import DRAFT, LONG, PLAYS, SCREENS
 
 TINY = ("sampling.steps=2", "region.size=32", "sampling.coarse=0", "guidance.augment.views=1")
@@ -122,11 +123,19 @@ def change_at(point, edited, source):
     return cv2.absdiff(edited, source)[row - 2 : row + 3, column - 2 : column + 3].max(2).mean()
 
 
+USUAL_CASES = ("effect", kept), ("material", added), ("paper", erased)
+"""Each begins with one of the other kinds of region. A clicked object is tested among the stories."""
+
+
 @pytest.mark.parametrize(
     ("way", "region"),
-    crossed(
-        ["effect", "material", "paper"], [clicked, part, automatic, kept, painted, added, erased]
-    ),
+    [
+        case if case in USUAL_CASES else extra(*case)
+        for case in product(
+            ["effect", "material", "paper"],
+            [clicked, part, automatic, kept, painted, added, erased],
+        )
+    ],
 )
 def test_the_download_changes_the_region(visit, server, clip, way, region):
     path, source = clip
@@ -168,10 +177,14 @@ def test_the_whole_frame_is_offered_beside_the_regions_and_becomes_a_world(visit
 
 
 def test_the_later_choice_about_an_object_wins(visit, clip):
-    visitor, chosen = visit(), f"[Boolean({DRAFT}.object), {DRAFT}.repairs.map(one => one.field)]"
+    visitor, chosen = (
+        visit(**SCREENS["desktop"]),
+        f"[Boolean({DRAFT}.object), {DRAFT}.repairs.map(one => one.field)]",
+    )
     visitor.choose("video", clip[0])
     visitor.frame(0)
     visitor.take("rain")
+    no_hint_resizes_the_picture(visitor)
     for nudge, fate, wanted in (
         (0, "stays as it is", [False, ["keep"]]),
         (0.01, "changes alone", [True, []]),
@@ -179,26 +192,22 @@ def test_the_later_choice_about_an_object_wins(visit, clip):
     ):
         click(visitor, (BALL[0] + nudge, BALL[1]), fate)
         visitor.until(f"JSON.stringify({chosen}) === JSON.stringify({json.dumps(wanted)})")
+    an_outline_that_is_no_longer_needed_is_cancelled(visitor)
 
 
-def test_an_outline_that_is_no_longer_needed_is_cancelled(visit, clip):
-    visitor, held = visit(), []
-    visitor.choose("video", clip[0])
-    visitor.frame(0)
-    visitor.take("rain")
+def an_outline_that_is_no_longer_needed_is_cancelled(visitor):
+    held = []
     visitor.page.route("**/outlines?*", lambda route: held.append(route.request))
     visitor.choose_where()
     while not held:
         visitor.page.wait_for_timeout(50)
     with visitor.page.expect_event("requestfailed", lambda one: one == held[-1]):
         visitor.click("Done")
+    visitor.page.unroute_all(behavior="ignoreErrors")
 
 
-def test_no_hint_resizes_the_picture(visit, clip):
-    visitor, sizes = visit(**SCREENS["desktop"]), set()
-    visitor.choose("video", clip[0])
-    visitor.frame(0)
-    visitor.take("rain")
+def no_hint_resizes_the_picture(visitor):
+    sizes = set()
     outlined(visitor)
     for tool in ("Eraser", "Box", "Pointer"):
         visitor.click(tool)
@@ -206,8 +215,10 @@ def test_no_hint_resizes_the_picture(visit, clip):
     visitor.tap(*BALL)
     visitor.page.get_by_role("button", name="stays as it is").wait_for()
     assert sizes == {visitor.page.locator(".stage").bounding_box()["height"]}
+    visitor.click("Cancel")
 
 
+@pytest.mark.exhaustive
 def test_a_generated_surface_is_repaired_and_then_shortened_without_sampling(visit, server, clip):
     path, source = clip
     visitor = visit(has_torch=True)
@@ -233,6 +244,7 @@ def test_a_generated_surface_is_repaired_and_then_shortened_without_sampling(vis
     assert visitor.trouble == []
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("screen", SCREENS)
 def test_a_repair_shows_at_once_and_changes_only_what_it_protects(visit, server, clip, screen):
     path, source = clip
@@ -296,6 +308,7 @@ def test_the_paused_picture_says_what_to_do_and_a_click_always_asks(visit, clip)
     page.get_by_text("The file ends early").wait_for()
 
 
+@pytest.mark.exhaustive
 def test_fine_mattes_are_offered_and_a_click_keeps_from_every_bar(visit, clip):
     path, source = clip
     visitor = visit()
@@ -320,11 +333,13 @@ def test_fine_mattes_are_offered_and_a_click_keeps_from_every_bar(visit, clip):
 
 
 def test_the_box_of_a_fire_is_its_region_and_follows_what_is_kept(visit, clip):
-    visitor = visit()
+    visitor = visit(has_torch=True, **SCREENS["desktop"])
     page = visitor.page
     visitor.choose("video", clip[0])
     visitor.frame(0)
     visitor.take("fire")
+    visitor.drawn()
+    assert all(map(visitor.in_sight, (".stage", ".download", ".lanes", ".effect-settings")))
     visitor.settled()
     stage, foot = (page.locator(each).bounding_box() for each in (".stage", ".spot-foot"))
     visitor.drag(
@@ -345,6 +360,7 @@ def test_the_box_of_a_fire_is_its_region_and_follows_what_is_kept(visit, clip):
     page.get_by_text("What you kept hides the effect").wait_for()
 
 
+@pytest.mark.exhaustive
 def test_long_first_waits_are_explained_and_space_pauses_after_a_click(visit, clip):
     visitor = visit()
     page = visitor.page

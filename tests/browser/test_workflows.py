@@ -134,18 +134,6 @@ def test_the_story(visit, server, media, axe, tmp_path):
     restore(visit(), recipe, media, TYPED)
 
 
-def test_tabs_show_the_same_edits(visit, media):
-    visitor = visit().bring(media).paint(*STROKE)
-    first, second = visitor.page, visitor.tab()
-    second.goto(visitor.address)
-    visitor.page = second
-    visitor.until_painted((0.5, 0.55))
-    visitor.save("picture")
-    visitor.players()
-    first.locator(".job[data-state=done]").wait_for()
-    assert visitor.trouble == []
-
-
 def test_a_recipe_of_the_command_line_comes_back(visit, media, tmp_path):
     image = make.write_image(tmp_path / "mask.png", make.disc_mask((120, 160)))
     recipe = made(media, tmp_path / "out.mp4", MaskRequest(polygon="40,30,120,30,80,100"))
@@ -160,9 +148,12 @@ def test_a_recipe_of_the_command_line_comes_back(visit, media, tmp_path):
     visitor.choose("recipe", elsewhere)
     visitor.page.get_by_text("paint it again").wait_for()
     assert visitor.painted((0.5, 0.34)) == [0]
+    visitor.click("Use the whole clip")
+    visitor.until(f"{DRAFT}.end === null")
     assert visitor.trouble == []
 
 
+@pytest.mark.exhaustive
 def test_a_saved_edit_brings_its_recipe_and_mask_to_another_browser(visit, media, tmp_path):
     visitor = visit().bring(media).set("sound.gain=0.9").paint(*STROKE)
     visitor.save("film")
@@ -188,16 +179,17 @@ def test_a_saved_edit_brings_its_recipe_and_mask_to_another_browser(visit, media
     assert other.trouble == []
 
 
-def test_few_clicks_make_an_edit_of_two_seconds(visit, media, tmp_path):
-    clip = make.write_video(tmp_path / "sea.mp4", 24, size=(120, 160), fps=12)
+def test_few_clicks_make_a_layer_and_another_tab_shows_it(visit, media, tmp_path):
+    clip = make.write_video(tmp_path / "sea.mp4", 6, size=(120, 160), fps=6)
     visitor = visit().bring((clip, media[1]))
-    for kind, name in (("film", "sea-fire.mp4"), ("webm", "sea-fire.webm")):
-        with visitor.page.expect_download(timeout=LONG) as download:
-            visitor.save(kind)
-        assert download.value.suggested_filename == name
-        download.value.save_as(tmp_path / name)
-        assert len(Video(tmp_path / name)) == 24
-    assert visitor.clicks <= 6
+    first, visitor.page = visitor.page, visitor.tab()
+    visitor.open().frame(0)
+    with visitor.page.expect_download(timeout=LONG) as download:
+        visitor.save("webm")
+    assert (download.value.suggested_filename, visitor.clicks) == ("sea-fire.webm", 4)
+    download.value.save_as(tmp_path / "layer.webm")
+    assert len(Video(tmp_path / "layer.webm")) == 6
+    first.locator(".job[data-state=done]").wait_for()
     assert visitor.trouble == []
 
 

@@ -11,6 +11,7 @@ from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 
 from parse_cache import remember_parses
+from quick_wavs import probe_wavs_briefly
 
 HOLD = "hold"
 
@@ -78,6 +79,7 @@ class Server:
 def main() -> None:
     """Run ``python -m soundini``, with edits that can be held."""
     remember_parses()
+    probe_wavs_briefly()
     sys.path[0] = str(Path.cwd())
     from soundini.events import StepDone
     from soundini.web import job_runner

@@ -1,9 +1,12 @@
 """Somebody who edits a video on the page: with a mouse, a keyboard, and no idea of what lies behind it."""
 
 import json
+import re
 import time
 from base64 import b64encode
 from pathlib import Path
+
+from soundini.web.picture_sheet import SHEET
 
 LONG = 120_000
 """Milliseconds that an edit may take on a busy machine."""
@@ -35,6 +38,8 @@ NO_EXAMPLES = """{ const send = fetch;
     window.fetch = (address, ...more) => /examples$/.test(address)
         ? Promise.resolve(Response.json([])) : send(address, ...more); }"""
 """Drawing and playing these takes longer than most tests."""
+OTHER_EXAMPLES = re.compile(r"/examples/(?!fire|paper)\w+/picture\.jpg")
+"""These examples get any image, because each would need a clip of its own."""
 NO_TORCH = """{ const send = fetch;
     window.fetch = (address, ...more) => /generates$/.test(address)
         ? Promise.resolve(Response.json(false)) : send(address, ...more); }"""
@@ -68,6 +73,8 @@ class Visitor:
             + NO_THUMBNAILS * (not has_thumbnails)
             + NO_TORCH * (not has_torch)
         )
+        if has_examples:
+            self.context.route(OTHER_EXAMPLES, lambda route: route.fulfill(path=SHEET))
         self.has_touch = options.get("has_touch", False)
         self.address = address
         self.trouble: list[str] = []
@@ -81,8 +88,6 @@ class Visitor:
         page.set_default_timeout(60_000)
         page.on("console", self._said)
         page.on("pageerror", lambda error: self.uncaught.append(error.stack or str(error)))
-        page.on("response", lambda got: got.status == 500 and self.uncaught.append(got.url))
-        page.on("request", self._asked)
         page.on("dialog", self._alerted)
         page.on(
             "filechooser", lambda _: None
@@ -90,12 +95,11 @@ class Visitor:
         return page
 
     def _said(self, message) -> None:
+        """Keep warnings and errors. A request to another host is one, because the page's policy forbids it."""
+        if "status of 500" in message.text:
+            self.uncaught.append(message.location["url"])
         if message.type in ("error", "warning"):
             self.trouble.append(f"{message.text} {message.location['url']}")
-
-    def _asked(self, request) -> None:
-        if not request.url.startswith((self.address, "data:", "blob:")):
-            self.trouble.append(request.url)
 
     def _alerted(self, dialog) -> None:
         self.trouble.append(f"a dialog: {dialog.message}")
@@ -107,12 +111,13 @@ class Visitor:
         return self
 
     def until(self, expression: str, timeout: float = LONG) -> None:
-        """Wait for something of the page; the page's own policy lets no text be evaluated in it, so it is asked from outside."""
-        end = time.monotonic() + timeout / 1000
-        while not self.page.evaluate(expression):
-            if time.monotonic() > end:
-                raise AssertionError(f"never true: {expression}, with {self.page.evaluate(DRAFT)}")
-            self.page.wait_for_timeout(50)
+        """Wait until an expression is true. The page's policy forbids Playwright's own way, which evaluates text."""
+        loop = f"""async () => {{
+            for (const end = performance.now() + {timeout}; performance.now() < end; ) {{
+                if (await ({expression})) return true;
+                await new Promise(go => setTimeout(go, 40)); }} }}"""
+        if not self.page.evaluate(loop):
+            raise AssertionError(f"never true: {expression}, with {self.page.evaluate(DRAFT)}")
 
     def click(self, name: str, within: str = "body") -> None:
         button = self.page.locator(within).get_by_role("button", name=name, exact=True)

@@ -77,18 +77,18 @@ def edit_request(
 
 
 def job_label(form: EditForm, label_of: Callable[[str], str]) -> str:
-    """Name a job by its files and by what was choices for them: ``dog.mp4 + fire.wav + sea + paper``."""
+    """Name a job by its files and by what was chosen for them: ``dog.mp4 + fire.wav + sea + paper``."""
     with blaming("video"):
         video = label_of(form.video)
     sounds, choices = [], []
     for single in form.each:
         with blaming("sound"):
             sound = "" if single.sound in (SELF, NO_SOUND) else label_of(single.sound)
-        named = single.heard_as if single.heard_as.isidentifier() else ""
-        shown = clean_label(single.description or single.effect or named, "")
-        sounds.append(shown if single.description and not single.sound else sound)
-        if not all(word in sounds[-1].lower() for word in shown.lower().split("_")):
-            choices.append(shown)
+        heard_as = single.heard_as if single.heard_as.isidentifier() else ""
+        choice = clean_label(single.description or single.effect or heard_as, "")
+        sounds.append(choice if single.description and not single.sound else sound)
+        if not all(word in sounds[-1].lower() for word in choice.lower().split("_")):
+            choices.append(choice)  # the name of the sound's file does not say it already
     if form.is_generated:
         choices.append("paper")
     return " + ".join(filter(None, (video, *sounds, *choices)))
@@ -149,7 +149,7 @@ def _mask_request(
     video = files[form.video]
     assert video.facts is not None
     size = video.facts.size
-    if video.facts.is_photograph:  # its masks may have its size, and not that of its video
+    if video.facts.is_photograph:  # its video may have another size than the uploaded masks
         painted = {frame: _resized(path, size) for frame, path in painted.items()}
     if drawn:
         shapes = np.maximum.reduce([shape_mask(kind, text, size) for kind, text in drawn.items()])

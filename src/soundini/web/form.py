@@ -151,7 +151,7 @@ class EditForm(FurtherSound):
     seed: int = Field(default=0, ge=0, lt=2**53)
     """Seed of the noise: another seed gives another picture."""
     method: Method = "auto"
-    """``auto`` for the preset's, ``soundini`` for the paper's method, ``drawn`` for effects single, or a baseline."""
+    """``auto`` for the preset's, ``soundini`` for the paper's method, ``drawn`` for effects alone, or a baseline."""
     layer: Literal["mov", "webm"] | None = None
     """Write the effect of the whole part by itself too, transparent: ProRes 4444, or VP9."""
     also: tuple[FurtherSound, ...] = Field(default=(), max_length=7)

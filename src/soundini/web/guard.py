@@ -205,8 +205,8 @@ class Guard:
       foreign name that was made to point at this machine is refused.
     - A request that changes something must come from a page of this server, if the browser says where it comes from.
     - If there is a password, nothing is shown without it, and guesses are slowed down. A cookie then stands for it: Safari
-      asks for videos without the password, and behind a proxy all visitors share one address, whose guesses are limited_receive.
-    - The rate of an address is limited, and so is the size of a body, which is limited_receive while it streams.
+      asks for videos without the password, and behind a proxy all visitors share one address, whose guesses are counted.
+    - The rate of an address is limited, and so is the size of a body, which is counted while it streams.
 
     Args:
         credentials: name and password to ask for; None lets everybody in.

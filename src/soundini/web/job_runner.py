@@ -89,7 +89,7 @@ def run_job(
 def preparing_excerpt(
     request: EditRequest, form: EditForm, models: ModelCache, side: int | None = None
 ) -> Generator[MaskMade, None, FileEdit]:
-    """Prepare the edit of the excerpt frames in a form's scope. Raise an error if nothing would change in them."""
+    """Prepare the edit of the few frames in a form's scope. Raise an error if nothing would change in them."""
     overview = Overview.of(request)
     shown = frames_in_scope(form, overview.frames)
     reading = Reading(overview.around(shown), side)
@@ -164,7 +164,7 @@ def _position_of(edit: FileEdit, number: int) -> PreviewPosition:
 
 def _write_source(edit: FileEdit, path: Path) -> None:
     """Write the edited part of the source as an MP4, frame for frame like the result."""
-    # Copying the samples is quicker than converting them.
+    # Keeping the source's pixel format saves a conversion.
     pixels = kept_format(edit.info, COMMON)
     with VideoWriter(
         path,

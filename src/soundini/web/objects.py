@@ -51,7 +51,7 @@ class Trace:
         boxes: around the object, or None where it is not seen.
         logits: a function that loads the logits, for each frame in which it is seen.
         folders: where the logits are stored.
-        jumps: the stretches in which it may have changed to a segment-alike.
+        jumps: the stretches in which it may have changed to a look-alike.
     """
 
     info: VideoInfo
@@ -88,7 +88,7 @@ class Trace:
         self.boxes[frame] = box
 
     def masks(self, frames: range, edge: RegionConfig) -> tuple[_Mattes, list[Box | None]]:
-        """Return the masks of an edit and their boxes. They are empty where the object has not been followed yet."""
+        """Return the masks of an edit and their boxes. They are empty where the object has not been tracked yet."""
         boxes = [self.boxes.get(frame) for frame in frames]
         masks = _Mattes(self, frames, boxes, edge)
         if edge.invert or edge.dilate or edge.feather:
@@ -96,6 +96,7 @@ class Trace:
         return masks, boxes
 
     def progress(self, share: float) -> Following:
+        """Report in which frames the object was looked for, and in which it is lost."""
         _, first, stop = self.key
         boxes = {n: box for n, box in dict(self.boxes).items() if first <= n < (stop or n + 1)}
         shortest = SHORTEST_LOSS * self.info.frame_rate
@@ -155,9 +156,8 @@ class Objects:
         def begin() -> Trace:
             size = size_within((info.height, info.width), self._side)
             trace = Trace(info, key, marks, size, is_exact)
-            for (
-                other
-            ) in self._traces.items.values():  # other ranges serve until this one is tracked
+            # Traces of other ranges serve until this one is tracked.
+            for other in self._traces.items.values():
                 if (other.key[0], other.marks, other.is_exact) == (key[0], marks, is_exact):
                     trace.boxes |= other.boxes
                     trace.logits |= other.logits
@@ -193,9 +193,8 @@ class Objects:
         earlier = (mark for mark in parsed[:-1] if mark.adds and isinstance(mark.point.moment, int))
         with self._picking:
             # If no earlier mark is a click, the last click stands in for the first.
-            return mark_for(
-                parsed[-1], next(earlier, parsed[-1] if ";" in marks else None), segment
-            )
+            first = next(earlier, parsed[-1] if ";" in marks else None)
+            return mark_for(parsed[-1], first, segment)
 
     def _segment(
         self, info: VideoInfo, frame: int, marks: Sequence[Mark]
@@ -221,6 +220,7 @@ class Objects:
         added: set[int] = set()
 
         def add_stored() -> bool:
+            """Add the frames that were tracked meanwhile to the trace, and return whether there were any."""
             count = len(added)
             for frames, followed in shots.items():
                 for row in followed.stored():
@@ -235,11 +235,10 @@ class Objects:
 
         reader = footage_reader(info, *trace.key[1:], self._models, footage)
         size = info.height, info.width
-        with closing(
-            following_marks(trace.marks, reader, size, self._device, [], on_shot)
-        ) as steps:
+        steps = following_marks(trace.marks, reader, size, self._device, [], on_shot)
+        with closing(steps):
             while not trace.is_done:
-                with self._following:  # all visitors together follow one object at a time
+                with self._following:  # all visitors together track one object at a time
                     step = next(steps, None)
                 if add_stored() and step is not None and step.total:
                     yield trace.progress(min(0.99, step.frames / step.total))

@@ -279,6 +279,7 @@ def test_no_hint_covers_the_handle_of_the_wipe(arrive, long_clip, screen):
     assert not tip.is_visible()
 
 
+@pytest.mark.exhaustive
 def test_the_first_bar_follows_the_sound_until_it_is_moved(arrive, long_clip, tmp_path):
     fire = load_sound(long_clip[1]).samples
     late = make.write_sound(tmp_path / "late.wav", np.hstack([0.02 * fire, fire]), 44_100)

@@ -269,7 +269,7 @@ class Visitor:
 
     def leave(self, draft: dict) -> Visitor:
         """Leave the page, and store a draft for the next visit. An open page could overwrite it, or still ask for its own."""
-        self.page.goto(f"{self.address.rstrip('/')}/favicon.ico")
+        self.page.goto(f"{self.address}page/0/icon.svg")
         store = "draft => sessionStorage.setItem('soundini-draft', draft)"
         self.page.evaluate(store, json.dumps(draft))
         return self

@@ -184,5 +184,6 @@ def _resized(path: Path, size: tuple[int, int]) -> Path:
         return path
     copy = path.with_name(f"{size[1]}x{size[0]}.png")
     if not copy.is_file():
-        write_whole(copy, mask_png(shrink(read_mask_image(path, (height, width)), size[::-1])))
+        mask = read_mask_image(path, (height, width))
+        write_whole(copy, mask_png(shrink(mask, (size[1], size[0]))))
     return copy

@@ -296,7 +296,9 @@ class Uploads:
         """Return the second at which each frame begins and the last one ends, or nothing if frames are evenly spaced."""
         file, facts = self.find(owner, file_id), self.facts(owner, file_id)
         with hiding_paths({file.path: file.label}):
-            return () if facts.is_photograph else _uneven_times(file.path, facts)
+            if facts.is_photograph:
+                return ()
+            return _uneven_times(file.path, facts.frame_rate, facts.seconds)
 
     def by_hash(self, owner: str, sha256: str, kind: FileKind) -> str | None:
         """Return the id of the owner's newest file with a hash, or None."""
@@ -322,12 +324,12 @@ class Uploads:
 
 
 @lru_cache(8)
-def _uneven_times(path: Path, facts: VideoFacts) -> tuple[float, ...]:
+def _uneven_times(path: Path, rate: float, seconds: float) -> tuple[float, ...]:
     with Video(path) as reader:
-        times, rate = [float(time) for time in reader.times()], facts.frame_rate
+        times = [float(time) for time in reader.times()]
     if all(abs(time - n / rate) <= _EVEN_TOLERANCE_SECONDS for n, time in enumerate(times)):
         return ()
-    return *times, facts.seconds if facts.seconds > times[-1] else times[-1] + 1 / rate
+    return *times, seconds if seconds > times[-1] else times[-1] + 1 / rate
 
 
 def _check_video(path: Path, limits: Limits) -> VideoFacts:

@@ -28,6 +28,11 @@ MICROPHONE = ("--use-fake-device-for-media-stream", "--use-fake-ui-for-media-str
 """One that beeps, and that every page may hear."""
 NO_GPU = ("--disable-gpu", "--disable-software-rasterizer")
 """Emulating one takes longer than drawing without it."""
+FRUGAL = (
+    *("--in-process-gpu", "--enable-features=NetworkServiceInProcess2", "--disable-audio-output"),
+    "--js-flags=--max-opt=1 --single-threaded-gc",
+)
+"""Fewer processes, and no optimising compiler for pages that live for seconds. They save about a fifth of Chromium's time."""
 NAMES = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
 """The first has no windows to build, and is the quickest."""
 
@@ -46,14 +51,14 @@ def chromium():
     return found
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture(scope="package")
 def browser(chromium):
-    """That browser, running; closed after each module, because its event loop would disturb other tests."""
+    """That browser, running; closed after the last test of this folder, because its event loop would disturb other tests."""
     from playwright.sync_api import sync_playwright
 
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(
-            executable_path=chromium, args=["--no-sandbox", *NO_GPU, *MICROPHONE]
+            executable_path=chromium, args=["--no-sandbox", *NO_GPU, *FRUGAL, *MICROPHONE]
         )
         yield browser
         browser.close()
@@ -137,7 +142,7 @@ def pollen(scene, canvas):
 """
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def server(chromium, tmp_path_factory):
     """The server as a user starts it, with a package that adds an effect; its visitors know nothing of each other."""
     from web_server import Server

@@ -23,7 +23,7 @@ from soundini.base.resize import fit_within
 from soundini.media.sound import Sound
 from soundini.media.synthetic.sounds import write_wav
 from soundini.media.video import Video
-from soundini.media.video_info import PictureFormat
+from soundini.media.video_info import FrameFormat
 from soundini.media.writer import VideoWriter
 from soundini_lab.field import RATE, normalised, rms
 from soundini_lab.sound_views import loudest, read_waveform
@@ -38,7 +38,7 @@ def write_clip(source: Path, path: Path) -> None:
         frames = [fit_within(x.rgb, SIDE) for x in video.frames() if x.time < SECONDS]
     height, width = (side // 2 * 2 for side in frames[0].shape[:2])
     duration, count = Fraction(1, FRAME_RATE), SECONDS * FRAME_RATE
-    like = PictureFormat(width=width, height=height, frame_rate=1 / duration, time_base=duration)
+    like = FrameFormat(width=width, height=height, frame_rate=1 / duration, time_base=duration)
     with VideoWriter(path, like) as writer:
         for i in range(count):
             writer.write(frames[i * len(frames) // count][:height, :width], i * duration, duration)

@@ -17,7 +17,7 @@ from PIL import Image, ImageDraw
 from soundini import Sound, SoundiniPipeline
 from soundini.media.synthetic import demo_clip, sounds
 from soundini.media.video import Video
-from soundini.media.video_info import PictureFormat
+from soundini.media.video_info import FrameFormat
 from soundini.media.writer import VideoWriter
 
 FPS, RATE = 8, 44_100
@@ -62,7 +62,7 @@ pipe.to("cuda" if torch.cuda.is_available() else "cpu")
 def write_film(path, video, audio, mask):
     sound = Sound(np.float32(0.9 * audio / np.abs(audio).max())[None], RATE)
     frames = pipe(video, sound, mask, fps=FPS).frames
-    like = PictureFormat(WIDTH, HEIGHT, Fraction(FPS), Fraction(1, FPS))
+    like = FrameFormat(WIDTH, HEIGHT, Fraction(FPS), Fraction(1, FPS))
     with VideoWriter(path, like, audio="guide", sound=sound.within(0, len(frames) / FPS)) as film:
         for index, frame in enumerate(frames):
             film.write(frame, Fraction(index, FPS))

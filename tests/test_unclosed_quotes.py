@@ -2,7 +2,7 @@
 
 import pytest
 
-from soundini.config.written import with_curve
+from soundini.config.parsing import with_curve
 from soundini.editing.batch.file import read_batch
 from soundini.errors import SoundiniError
 from soundini_lab.data import read_manifest

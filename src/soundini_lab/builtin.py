@@ -12,7 +12,7 @@ import numpy as np
 
 from soundini.base.files import rename_over
 from soundini.media.synthetic.sounds import bubbles, crackle, shower, write_wav
-from soundini.media.video_info import PictureFormat
+from soundini.media.video_info import FrameFormat
 from soundini.media.writer import VideoWriter
 
 HEIGHT = 144
@@ -42,7 +42,7 @@ def make_builtin(folder: Path) -> Path:
 
 def _write_video(path: Path, frames: Callable[[], Iterator[np.ndarray]]) -> None:
     tick = Fraction(1, FPS)
-    with VideoWriter(path, PictureFormat(WIDTH, HEIGHT, Fraction(FPS), tick), crf=10) as writer:
+    with VideoWriter(path, FrameFormat(WIDTH, HEIGHT, Fraction(FPS), tick), crf=10) as writer:
         for number, frame in enumerate(frames()):
             writer.write(np.rint(frame.clip(0, 1) * 255).astype(np.uint8), number * tick, tick)
 

@@ -15,7 +15,7 @@ import cv2
 import numpy as np
 from PIL import Image
 
-from soundini.base.files import file_hash, is_of_system
+from soundini.base.files import file_hash, is_system_file
 from soundini.base.resize import fit_within, shrink
 from soundini.errors import MediaError
 from soundini.media.sound import load_sound, require_audible, resample
@@ -302,7 +302,7 @@ def real_films(folder: Path) -> dict[str, tuple[np.ndarray, float]]:
 
 def _files(folder: Path, suffixes: Sequence[str]) -> list[Path]:
     paths = sorted(folder.rglob("*"))
-    return [path for path in paths if path.suffix.lower() in suffixes and not is_of_system(path)]
+    return [path for path in paths if path.suffix.lower() in suffixes and not is_system_file(path)]
 
 
 def _read_image(path: Path) -> np.ndarray:

@@ -15,7 +15,7 @@ from typing import Literal
 
 from PIL import Image
 
-from soundini.base.files import is_of_system, write_whole
+from soundini.base.files import is_system_file, write_whole
 from soundini.base.settings_files import check_quotes
 from soundini.errors import MediaError, SoundiniError, first_few
 from soundini.media.sound import load_sound
@@ -222,7 +222,7 @@ def _rows(folder: Path, kind: str) -> Iterator[dict[str, str]]:
     top = folder / kind
     for path in sorted(top.rglob("*")):
         inside = path.relative_to(top).parts
-        is_wanted = path.suffix.lower() in SUFFIXES[kind] and not is_of_system(path)
+        is_wanted = path.suffix.lower() in SUFFIXES[kind] and not is_system_file(path)
         if len(inside) < 2 or not is_wanted or not path.is_file():
             continue
         row = {"path": path.relative_to(folder).as_posix(), "label": inside[0]}

@@ -22,7 +22,7 @@ from torchvision.transforms.v2.functional import center_crop, resize
 
 from soundini.errors import MediaError
 from soundini.events import PicturesSeen
-from soundini.media.photograph import open_pictures
+from soundini.media.photograph import open_footage
 from soundini.media.sound import load_sound, require_audible, resample
 from soundini.models.checkpoints.files import NOTE
 from soundini.models.compute import multiplies_bfloat16, pick_device
@@ -178,7 +178,7 @@ def embed_texts(towers: ClipTowers, texts: Sequence[str]) -> Tensor:
 
 def middle_frame(path: Path) -> np.ndarray:
     """Decode the middle frame of a video, or a photograph, ``uint8 [H, W, 3]``."""
-    with open_pictures(path) as video:
+    with open_footage(path) as video:
         middle = len(video) // 2
         for frame in video.frames(middle, middle + 1):
             return frame.rgb

@@ -16,7 +16,7 @@ import numpy as np
 import torch
 from pydantic import Field, field_validator, model_validator
 
-from soundini.base.files import file_hash, is_of_system
+from soundini.base.files import file_hash, is_system_file
 from soundini.base.generators import finish
 from soundini.config.presets import override, preset_of
 from soundini.config.recipe import Recipe, RegionConfig
@@ -91,7 +91,7 @@ class SuiteClip(Section):
         if self.mask is None:
             return {}
         root = folder / self.mask
-        files = [p for p in (root, *root.rglob("*")) if p.is_file() and not is_of_system(p)]
+        files = [p for p in (root, *root.rglob("*")) if p.is_file() and not is_system_file(p)]
         return {p.relative_to(root.parent).as_posix(): file_hash(p) for p in files}
 
 

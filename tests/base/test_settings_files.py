@@ -12,9 +12,7 @@ from soundini.base.settings_files import (
     read_text,
     read_yaml,
 )
-from soundini.config.presets import override
-from soundini.config.recipe import Recipe
-from soundini.config.written import (
+from soundini.config.parsing import (
     parse_band,
     parse_bytes,
     parse_heard_as,
@@ -23,6 +21,8 @@ from soundini.config.written import (
     parse_time,
     read_curve,
 )
+from soundini.config.presets import override
+from soundini.config.recipe import Recipe
 from soundini.errors import ConfigError
 
 

@@ -23,7 +23,7 @@ from soundini.rendering.compositing.stream import Frame
 from soundini.rendering.drawing.draw import Drawing
 from soundini.rendering.drawing.settings import effect_settings
 from soundini.scene.footage import seen_along
-from soundini.scene.picture import WHOLE, monochrome_tones, within
+from soundini.scene.postproduction import WHOLE, monochrome_tones, within
 from thinning import extra
 
 pytestmark = pytest.mark.long

@@ -14,7 +14,7 @@ from soundini.kit import effect
 from soundini.models.config import embedded_folder
 from soundini.scene.parser import WEIGHTS_FILE, SceneParser
 from soundini.scene.parts import PARTS
-from soundini.scene.stock import Stock
+from soundini.scene.stock import CameraLook
 from soundini.sound.hearing import triggers
 
 pytestmark = pytest.mark.long
@@ -48,8 +48,8 @@ def seen():
 def test_a_second_effect_sees_the_scene_as_it_does_alone(video, seen, monkeypatch):
     monkeypatch.setattr("soundini.rendering.drawing.draw.thread_count", lambda: 1)
     stocks = []
-    filmed = Stock.filmed
-    monkeypatch.setattr(Stock, "filmed", lambda s, *a: stocks.append(s) or filmed(s, *a))
+    filmed = CameraLook.filmed
+    monkeypatch.setattr(CameraLook, "filmed", lambda s, *a: stocks.append(s) or filmed(s, *a))
     edit_file(video, output=video.with_name("alone.mp4"), effect="spy")
     alone, own_stocks = np.array(seen), set(stocks)
     seen.clear()

@@ -11,7 +11,7 @@ import media_factory as make
 import paper_factory
 from lawn import PERSON, SIZE, parse_by_colour, view
 from soundini.config.presets import override
-from soundini.config.short_names import OF_EDIT, OF_MASK
+from soundini.config.short_names import EDIT_OPTIONS, MASK_OPTIONS
 from soundini.editing.files import prepare_edit
 from soundini.editing.models import ModelCache
 from soundini.editing.request.edit import EditRequest, MaskRequest, preset_for
@@ -34,7 +34,7 @@ WAYS = {
     "pipeline explosion": ("paper-small", ["sound.heard_as=explosion", "region.size=32"]),
     "pipeline sea": ("paper-small", ["sound.heard_as=sea", "region.size=32"]),
 }
-SETTINGS = OF_MASK | OF_EDIT
+SETTINGS = MASK_OPTIONS | EDIT_OPTIONS
 OF_OTHER_THINGS = {
     *("video", "sound", "output", "layer", "driven_by", "mask", "recipe", "models", "prior", "listener", "also"),
     *("seed", "method", "effect", "amount", "strength", "text", "text_weight", "noise", "heard_as", "sound_track"),

@@ -15,7 +15,7 @@ from soundini.kit.scene import Moment
 from soundini.kit.testing import sample_scene
 from soundini.scene.footage import Seen
 from soundini.scene.mattes import Mattes
-from soundini.scene.stock import Stock
+from soundini.scene.stock import CameraLook
 
 REFERENCE = Path(__file__).with_name("pictures.npz")
 CELLS = (32, 18)
@@ -49,7 +49,7 @@ def draw(name, case):
         spread=False,
         layout=None,
     ).draw(picture)
-    return Stock.of(picture).filmed(picture, drawn, moment.time)
+    return CameraLook.of(picture).filmed(picture, drawn, moment.time)
 
 
 def fingerprint(picture):

@@ -16,7 +16,7 @@ from soundini.editing.request.part import part_bounds
 from soundini.errors import ConfigError, MaskError, MediaError, SoundiniError
 from soundini.media.sound import load_sound
 from soundini.media.video import Video
-from soundini.scene.masks.masks import Masks
+from soundini.scene.masks.files import Masks
 from soundini.scene.masks.shapes import dilate, feather, shape_mask
 
 from .conftest import BOX

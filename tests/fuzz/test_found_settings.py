@@ -12,7 +12,7 @@ from soundini.config.recipe import Recipe
 from soundini.editing.request.paths import keyed_path
 from soundini.editing.request.record import read_request
 from soundini.errors import ConfigError
-from soundini.scene.masks.masks import Masks
+from soundini.scene.masks.files import Masks
 from soundini_lab.suite import load_suite
 
 from .conftest import edit

@@ -18,9 +18,9 @@ from pydantic import BaseModel
 
 import media_factory as make
 from soundini.base.settings_files import read_yaml
+from soundini.config.parsing import parse_bytes
 from soundini.config.presets import override
 from soundini.config.recipe import Recipe
-from soundini.config.written import parse_bytes
 from soundini.editing.files import prepare_edit
 from soundini.editing.jobs.record import read_record
 from soundini.editing.request.edit import EditRequest, MaskRequest

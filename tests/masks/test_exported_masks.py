@@ -9,7 +9,7 @@ from PIL import Image
 import media_factory as make
 from soundini.errors import MaskError
 from soundini.media.video import Video
-from soundini.scene.masks.masks import Masks
+from soundini.scene.masks.files import Masks
 from strange_masks import DISC, INSIDE, LEFT, SIZE, indices, save, still
 
 WHITE = np.rint(DISC * 255).astype(np.uint8)

@@ -9,7 +9,7 @@ import pytest
 from PIL import Image
 
 import media_factory as make
-from soundini.scene.masks.masks import Masks
+from soundini.scene.masks.files import Masks
 from strange_masks import DISC, SIZE, still
 
 

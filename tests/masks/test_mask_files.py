@@ -9,7 +9,7 @@ from PIL import Image
 
 import media_factory as make
 from soundini.errors import MaskError, SoundiniError
-from soundini.scene.masks.masks import Masks
+from soundini.scene.masks.files import Masks
 from strange_masks import DISC, INSIDE, SIZE, mask_video, still
 
 

@@ -8,7 +8,7 @@ import pytest
 import media_factory as make
 from soundini.errors import MaskError
 from soundini.media.video import Video
-from soundini.scene.masks.masks import Masks
+from soundini.scene.masks.files import Masks
 from strange_masks import DISC, SIZE, made, mask_video, write_numbered
 from thinning import crossed
 

@@ -8,7 +8,7 @@ from PIL import Image
 
 import media_factory as make
 from soundini.errors import MaskError
-from soundini.scene.masks.masks import Masks
+from soundini.scene.masks.files import Masks
 from strange_masks import DISC, INSIDE, LEFT, PALETTE, SIZE, SOFT, indices, save, still
 
 

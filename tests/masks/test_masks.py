@@ -5,7 +5,7 @@ import pytest
 
 import media_factory as make
 from soundini.errors import MaskError, SoundiniError
-from soundini.scene.masks.masks import Masks
+from soundini.scene.masks.files import Masks
 
 SIZE = (64, 96)
 DISC = make.disc_mask(SIZE)

@@ -13,13 +13,13 @@ import media_factory as make
 import strange_media as strange
 from soundini.errors import MediaError
 from soundini.media.color import ColorTags
-from soundini.media.layer import layer, layer_notes, writing_pictures
+from soundini.media.layer import layer, layer_notes, writing_layer
 from soundini.media.notes import input_notes
 from soundini.media.sound import Sound, load_sound
 from soundini.media.video import Video
-from soundini.media.video_info import PictureFormat
+from soundini.media.video_info import FrameFormat
 from soundini.media.writer import VideoWriter
-from soundini.scene.masks.masks import Masks
+from soundini.scene.masks.files import Masks
 
 TICKS = [0, 1, 2, 3, 8, 9, 10, 20, 21, 22, 23, 24]
 """Frames of a screen recording, in 25ths of a second."""
@@ -210,7 +210,7 @@ def test_pictures_of_uneven_frames_keep_step(tmp_path, screen):
     with Video(screen) as reader:
         frames = list(reader.frames())
         assert reader.even_rate == 25
-        with writing_pictures(tmp_path / "l", reader.info) as write:
+        with writing_layer(tmp_path / "l", reader.info) as write:
             for number, frame in enumerate(frames):
                 write(
                     layer(frame.rgb, np.full_like(frame.rgb, 20 * number)),
@@ -243,7 +243,7 @@ def test_a_last_picture_that_stays_is_repeated(tmp_path, steps, rate, count):
     first, *others = map(Image.fromarray, make.moving_frames(6))
     first.save(tmp_path / "a.gif", save_all=True, append_images=others, duration=[*steps, 1600])
     with Video(tmp_path / "a.gif") as reader:
-        with writing_pictures(tmp_path / "l", reader.info) as write:
+        with writing_layer(tmp_path / "l", reader.info) as write:
             for frame in reader.frames():
                 write(layer(frame.rgb, 255 - frame.rgb), frame.time, frame.duration)
         (note,) = layer_notes(tmp_path / "l", reader.info)
@@ -262,9 +262,7 @@ def test_even_frames_have_one_picture_each(tmp_path):
 
 
 def test_pictures_of_wide_pixels_are_reported(tmp_path):
-    like = PictureFormat(
-        96, 64, Fraction(24), Fraction(1, 24), sample_aspect_ratio=Fraction(64, 45)
-    )
+    like = FrameFormat(96, 64, Fraction(24), Fraction(1, 24), sample_aspect_ratio=Fraction(64, 45))
     (note,) = layer_notes(tmp_path / "l", like)
     assert "set the pixel aspect 1.42222 for the folder too" in str(note)
     assert layer_notes(tmp_path / "l.mov", like) == ()
@@ -284,8 +282,8 @@ def test_a_layer_of_an_hdr_video_is_reported(tmp_path, name):
 @pytest.mark.parametrize("name", ["l.mov", "l.webm"])
 @pytest.mark.parametrize("color", [ColorTags(), ColorTags(2, 0, 2, 13), ColorTags(1, 6, 6, 6)])
 def test_a_layer_always_names_its_colours(tmp_path, name, color):
-    like = PictureFormat(96, 64, Fraction(24), Fraction(1, 600), color)
-    with writing_pictures(tmp_path / name, like) as write:
+    like = FrameFormat(96, 64, Fraction(24), Fraction(1, 600), color)
+    with writing_layer(tmp_path / name, like) as write:
         before, after = make.moving_frames(2)
         write(layer(before, after), Fraction(0), Fraction(1, 24))
     with av.open(str(tmp_path / name)) as made:
@@ -319,7 +317,7 @@ def test_raw_dv_has_the_rate_of_its_frames(tmp_path):
 
 
 def test_a_timecode_that_mp4_cannot_hold_is_dropped(tmp_path):
-    like = PictureFormat(
+    like = FrameFormat(
         96, 64, Fraction(240), Fraction(1, 960), about=(("timecode", "01:00:00:00"),)
     )
     for name, rate in (("240.mp4", 240), ("960.mp4", 960)):

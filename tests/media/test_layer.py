@@ -10,8 +10,8 @@ import pytest
 
 import media_factory as make
 from soundini import MediaError, layer
-from soundini.media.layer import check_layer, writing_pictures
-from soundini.media.video_info import PictureFormat
+from soundini.media.layer import check_layer, writing_layer
+from soundini.media.video_info import FrameFormat
 
 TIMES = [Fraction(t, 600) for t in (0, 25, 75, 100, 150)]
 """Of frames that do not come evenly."""
@@ -71,8 +71,8 @@ def test_it_is_as_transparent_as_it_can_be():
 @pytest.mark.parametrize(("name", "far"), [("l.mov", 2), ("l.webm", 10), ("l", 0.5)])
 def test_every_kind_holds_it(tmp_path, clip, name, far):
     source, edit = clip
-    like = PictureFormat(SIZE[1], SIZE[0], Fraction(24), Fraction(1, 600), about=CLOCK)
-    with writing_pictures(tmp_path / name, like, first=48, start=Fraction(2)) as write:
+    like = FrameFormat(SIZE[1], SIZE[0], Fraction(24), Fraction(1, 600), about=CLOCK)
+    with writing_layer(tmp_path / name, like, first=48, start=Fraction(2)) as write:
         for before, after, time in zip(source, edit, TIMES, strict=True):
             write(layer(before, after), time, Fraction(1, 24))
     pictures, times = opened(tmp_path / name)
@@ -87,18 +87,18 @@ def test_every_kind_holds_it(tmp_path, clip, name, far):
 
 
 def test_the_layer_of_a_part_says_where_it_belongs_without_a_timecode_of_the_source(tmp_path, clip):
-    like = PictureFormat(SIZE[1], SIZE[0], Fraction(24), Fraction(1, 600))
-    with writing_pictures(tmp_path / "l.mov", like, start=Fraction(5, 2)) as write:
+    like = FrameFormat(SIZE[1], SIZE[0], Fraction(24), Fraction(1, 600))
+    with writing_layer(tmp_path / "l.mov", like, start=Fraction(5, 2)) as write:
         write(layer(clip[0][0], clip[1][0]), TIMES[0], TIMES[1])
     with av.open(str(tmp_path / "l.mov")) as container:
         assert container.streams.video[0].metadata["timecode"] == "00:00:02:12"
 
 
 def test_a_stopped_layer_keeps_the_earlier_one(tmp_path, clip):
-    like = PictureFormat(SIZE[1], SIZE[0], Fraction(24), Fraction(1, 600))
+    like = FrameFormat(SIZE[1], SIZE[0], Fraction(24), Fraction(1, 600))
 
     def write_one(first, stop=False):
-        with writing_pictures(tmp_path / "l", like, first=first) as write:
+        with writing_layer(tmp_path / "l", like, first=first) as write:
             write(layer(clip[0][0], clip[1][0]), TIMES[0], TIMES[1])
             if stop:
                 raise KeyboardInterrupt
@@ -133,10 +133,10 @@ def test_unsuitable_layer_paths_are_refused(tmp_path, name, words):
 
 @pytest.mark.parametrize(("refusals", "kept"), [(2, "000007.png"), (10**6, "000048.png")])
 def test_a_rename_that_windows_refuses_loses_no_layer(tmp_path, clip, monkeypatch, refusals, kept):
-    like = PictureFormat(SIZE[1], SIZE[0], Fraction(24), Fraction(1, 600))
+    like = FrameFormat(SIZE[1], SIZE[0], Fraction(24), Fraction(1, 600))
 
     def write_one(first):
-        with writing_pictures(tmp_path / "l", like, first=first) as write:
+        with writing_layer(tmp_path / "l", like, first=first) as write:
             write(layer(clip[0][0], clip[1][0]), TIMES[0], TIMES[1])
 
     def replace(self, target, plain=Path.replace):
@@ -163,8 +163,8 @@ def test_pictures_that_cannot_be_deleted_do_not_hide_the_error(tmp_path, clip, m
         raise PermissionError(errno.EACCES, "used by another process", str(path))
 
     def write_and_fail():
-        like = PictureFormat(SIZE[1], SIZE[0], Fraction(24), Fraction(1, 600))
-        with writing_pictures(tmp_path / "l", like) as write:
+        like = FrameFormat(SIZE[1], SIZE[0], Fraction(24), Fraction(1, 600))
+        with writing_layer(tmp_path / "l", like) as write:
             write(layer(clip[0][0], clip[1][0]), TIMES[0], TIMES[1])
             raise MediaError("the first reason")
 

@@ -12,7 +12,7 @@ import media_factory as make
 from soundini import SoundiniError
 from soundini.media import photograph
 from soundini.media.photograph import Photograph, is_photograph
-from soundini.scene.masks.masks import Masks, read_mask_image
+from soundini.scene.masks.files import Masks, read_mask_image
 from soundini.web.limits import Limits
 from soundini.web.uploads import Uploads
 
@@ -123,7 +123,7 @@ def test_200_megapixels_are_read(tmp_path):
 
 def test_a_mask_has_the_size_of_the_photograph_or_of_its_film(tmp_path, monkeypatch):
     monkeypatch.setattr(photograph, "LONGEST_SIDE", 40)
-    monkeypatch.setattr("soundini.scene.masks.pictures.MAX_PIXELS", 2000)
+    monkeypatch.setattr("soundini.scene.masks.images.MAX_PIXELS", 2000)
     taken = Photograph(make.write_image(tmp_path / "field.png", PICTURE)).as_taken()
     for size in (SIZE, (30, 40)):
         path = make.write_image(tmp_path / f"{size}.png", 255 * np.tri(*size, dtype=np.uint8))
@@ -141,6 +141,6 @@ def test_what_cannot_be_decoded_is_not_told_to_be_a_video(tmp_path):
 
 def test_a_light_installation_says_what_tiles_need(tmp_path, monkeypatch):
     Image.fromarray(PICTURE).save(tmp_path / "phone.heic", tile_size=64)
-    monkeypatch.setattr("soundini.media.pictures.find_spec", lambda _: None)
+    monkeypatch.setattr("soundini.media.images.find_spec", lambda _: None)
     with pytest.raises(SoundiniError, match="pip install pillow-heif"):
         shown(tmp_path / "phone.heic")

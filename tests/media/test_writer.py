@@ -8,11 +8,11 @@ import media_factory as make
 from soundini.media.color import ColorTags
 from soundini.media.sound import Sound, load_sound
 from soundini.media.video import Video
-from soundini.media.video_info import Orientation, PictureFormat
+from soundini.media.video_info import FrameFormat, Orientation
 from soundini.media.writer import VideoWriter
 from thinning import extra
 
-FORMAT = PictureFormat(96, 64, Fraction(24), Fraction(1, 24))
+FORMAT = FrameFormat(96, 64, Fraction(24), Fraction(1, 24))
 
 
 def copy_video(source, target, **settings):
@@ -92,7 +92,7 @@ def test_rates_are_exact(tmp_path, rate):
 
 @pytest.mark.parametrize("size", [(64, 96), (63, 96), (64, 97), (65, 97)])
 def test_an_odd_size_gets_one_more_row_or_column(tmp_path, size):
-    like = PictureFormat(size[1], size[0], Fraction(24), Fraction(1, 24))
+    like = FrameFormat(size[1], size[0], Fraction(24), Fraction(1, 24))
     path = write_frames(tmp_path / "a.mp4", make.moving_frames(3, size), like)
     info = Video(path).info
     assert (info.height, info.width) == tuple(side + side % 2 for side in size)
@@ -113,7 +113,7 @@ def test_rotated_and_anamorphic_sources_come_out_upright(tmp_path):
 @pytest.mark.long
 def test_the_same_frames_give_the_same_bytes(tmp_path):
     frames = make.moving_frames(30, (128, 160))
-    like = PictureFormat(160, 128, Fraction(24), Fraction(1, 24))
+    like = FrameFormat(160, 128, Fraction(24), Fraction(1, 24))
     outputs = set()
     for i in range(4):
         junk = [np.full(1000 * n, i, np.uint8) for n in range(1, 200)]  # what lay in memory before

@@ -12,10 +12,10 @@ import media_factory as make
 from soundini.base.files import check_output
 from soundini.errors import MediaError
 from soundini.media.sound import Sound
-from soundini.media.video_info import PictureFormat
+from soundini.media.video_info import FrameFormat
 from soundini.media.writer import VideoWriter
 
-FORMAT = PictureFormat(96, 64, Fraction(24), Fraction(1, 24))
+FORMAT = FrameFormat(96, 64, Fraction(24), Fraction(1, 24))
 
 
 def write_frames(path, frames, **settings):

@@ -2,9 +2,9 @@
 
 import pytest
 
+from soundini.config.parsing import parse_bytes
 from soundini.config.presets import override
 from soundini.config.recipe import Recipe
-from soundini.config.written import parse_bytes
 from soundini.errors import ConfigError
 from soundini.sampling.cost import ways_to_compute
 

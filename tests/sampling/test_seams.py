@@ -3,7 +3,7 @@ import pytest
 
 from soundini.rendering.drawing.change import rank_correlation
 from soundini.sampling.windows.plan import Window
-from soundini.sampling.windows.seams import SeamMeter, border_pairs
+from soundini.sampling.windows.steadiness import SeamMeter, border_pairs
 
 SIZE = (8, 8)
 

@@ -8,7 +8,7 @@ import media_factory as make
 from cue_factory import cues_of, path_of, turned
 from soundini.scene.camera import _cuts, _Step
 from soundini.scene.matching import Match, Motion
-from soundini.scene.picture import WHOLE, find_image_edges, has_bars, within
+from soundini.scene.postproduction import WHOLE, find_image_edges, has_bars, within
 from thinning import crossed
 
 HEIGHT, WIDTH = SIZE = 108, 192

@@ -7,7 +7,7 @@ import pytest
 import media_factory as make
 from cue_factory import path_of
 from soundini import SoundEditor
-from soundini.scene.footage import Slate, _clear_frames
+from soundini.scene.footage import FrameInfo, _clear_frames
 
 SIZE = 108, 192
 
@@ -54,7 +54,7 @@ def test_other_gradual_changes_are_no_dissolves(changed):
 def test_figures_are_looked_for_in_the_nearest_frames_that_are_not_mixed():
     frames = film((1 - x) * scene(1) + x * scene(2) for x in ramp(6))
     slates = [
-        Slate(shot.first + frame, index, is_hidden=is_hidden)
+        FrameInfo(shot.first + frame, index, is_hidden=is_hidden)
         for index, shot in enumerate(path_of(frames).shots)
         for frame, is_hidden in enumerate(shot.is_hidden)
     ]

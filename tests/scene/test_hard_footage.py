@@ -10,7 +10,7 @@ from lawn import parse_by_colour, view
 from soundini.rendering.compositing.stream import Frame
 from soundini.rendering.drawing.flash_guard import FlashGuard
 from soundini.rendering.materials.body import Body, Follower
-from soundini.rendering.placement.wading import bare_feet
+from soundini.rendering.placement.wading import without_wading_feet
 from soundini.scene.exposure import brighten
 from soundini.scene.footage import Seen
 from soundini.scene.legs import open_gaps
@@ -103,7 +103,7 @@ def test_what_is_kept_wades_with_its_legs_but_not_with_a_lowered_head(column, ra
     head = cv2.circle(np.zeros((120, 200), np.float32), (column, 108 - radius), radius, 1, -1)
     animal = cv2.line(head.copy(), (120, 45), (column, 100), 1, radius)
     animal[30:70, 40:130] = animal[70:110, 44:52] = animal[70:110, 90:98] = 1
-    kept = bare_feet(animal, [animal], Mattes(np.zeros((len(PARTS), 12, 20), np.float32)))
+    kept = without_wading_feet(animal, [animal], Mattes(np.zeros((len(PARTS), 12, 20), np.float32)))
     assert kept[head > 0].min() == 1
     assert kept[100:, :100].max() == 0
 

@@ -6,11 +6,11 @@ import pytest
 
 from lawn import PERSON, parse_by_colour, view
 from soundini.scene.exposure import brighten
-from soundini.scene.footage import Slate, seen_along
+from soundini.scene.footage import FrameInfo, seen_along
 from soundini.scene.mattes import READ_AHEAD, matte_source
 from soundini.scene.parser import SceneParser
 from soundini.scene.parts import PARTS
-from soundini.scene.picture import measure_fades
+from soundini.scene.postproduction import measure_fades
 from soundini.scene.stage import Stage
 
 PATCH = np.s_[45:65, 70:110]
@@ -36,7 +36,7 @@ def faded(shown, veil):
     ids=["from black", "from white", "out", "already fading"],
 )
 def test_a_fade_leaves_no_hole_in_the_ground(shown, veil):
-    slates = [Slate(n, stage=Stage(shown=each, veil=veil)) for n, each in enumerate(shown)]
+    slates = [FrameInfo(n, stage=Stage(shown=each, veil=veil)) for n, each in enumerate(shown)]
     along = seen_along(matte_source(), [faded(each, veil) for each in shown], slates)
     for each, seen in zip(shown, along, strict=True):
         assert seen.stage.shown == each
@@ -53,7 +53,7 @@ def test_a_moving_scene_fades_from_white_but_a_tilt_from_the_sky_does_not():
 
 
 def test_a_long_fade_is_not_held_in_memory():
-    slates = (Slate(n, stage=Stage(shown=0.1 + n / 200)) for n in range(100))
+    slates = (FrameInfo(n, stage=Stage(shown=0.1 + n / 200)) for n in range(100))
     next(seen_along(matte_source(), [0 * view()] * 100, slates))
     assert next(slates).number <= 2 * READ_AHEAD
 

@@ -4,7 +4,7 @@ import cv2
 import numpy as np
 import pytest
 
-from soundini.scene.stock import Stock, defocus_of, motion_blur
+from soundini.scene.stock import CameraLook, defocus_of, motion_blur
 
 PATCH = np.s_[60:120, 100:200]
 
@@ -26,12 +26,12 @@ def squares():
 def with_patch(source, level, time=0.0):
     drawn = source.copy()
     drawn[PATCH] = level
-    return Stock.of(source).filmed(source, drawn, time)
+    return CameraLook.of(source).filmed(source, drawn, time)
 
 
 def test_what_was_not_drawn_stays():
     source = film(grain=4, blur=2, levels=(14, 240))
-    assert np.array_equal(Stock.of(source).filmed(source, source.copy(), 0.0), source)
+    assert np.array_equal(CameraLook.of(source).filmed(source, source.copy(), 0.0), source)
 
 
 @pytest.mark.parametrize("levels", [(0, 255), (14, 240)])
@@ -58,7 +58,7 @@ def test_what_is_drawn_is_blurred_along_the_way_of_a_panning_camera():
     source = film()
     drawn = source.copy()
     drawn[PATCH] = 220
-    drawn = Stock.of(source).filmed(source, drawn, 0.0, pan)[..., 0]
+    drawn = CameraLook.of(source).filmed(source, drawn, 0.0, pan)[..., 0]
     assert drawn[90, 102] < 205  # inside its left edge
     assert drawn[62, 150] == 220  # and its upper one
 

@@ -3,7 +3,7 @@ import numpy as np
 
 from soundini.scene.layers import Layers
 from soundini.scene.parts import PARTS
-from soundini.scene.subject import own_colours, refine_edge, subject_alpha, table_alpha
+from soundini.scene.subject import foreground_colours, refine_edge, subject_alpha, table_alpha
 
 HAIR, WALL = np.float32((0.2, 0.12, 0.08)), np.float32((0.5, 0.8, 0.95))
 
@@ -44,7 +44,7 @@ def test_a_soft_edge_keeps_nothing_of_its_wall():
     alpha = cv2.GaussianBlur(alpha, (0, 0), 3)
     is_soft = (alpha > 0.3) & (alpha < 0.7)
     assert np.abs(filmed(alpha) - HAIR)[is_soft].mean() > 0.2
-    assert np.abs(own_colours(filmed(alpha), alpha) - HAIR)[is_soft].mean() < 0.06
+    assert np.abs(foreground_colours(filmed(alpha), alpha) - HAIR)[is_soft].mean() < 0.06
 
 
 def test_a_friend_stays_while_a_far_walker_and_a_car_go():

@@ -6,8 +6,8 @@ import pytest
 from cue_factory import aligned
 from soundini import ConfigError, Sound
 from soundini.cli.files import write_curve
+from soundini.config.parsing import with_points
 from soundini.config.recipe import Recipe
-from soundini.config.written import with_points
 
 RATE = 8000
 TIMES = np.arange(0.05, 3, 0.1)

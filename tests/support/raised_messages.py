@@ -29,13 +29,13 @@ REACHED = (
 """What an edit through the page can reach; what else is wrong with models is for whoever runs the server."""
 NOT_REACHED = {
     **dict.fromkeys(
-        [f"config/written.py:{name}" for name in ("read_curve", "_cell", "with_points")],
+        [f"config/parsing.py:{name}" for name in ("read_curve", "_cell", "with_points")],
         "files of the command line",
     ),
     **dict.fromkeys(
         [
             f"web/guard.py:{name}"
-            for name in ("read_credentials", "refuse_open_door", "_read_secret")
+            for name in ("read_credentials", "require_password_for_other_machines", "_read_secret")
         ],
         "the server does not start",
     ),
@@ -49,7 +49,7 @@ NOT_REACHED = {
     "editing/arguments.py": "arguments from Python",
     "editing/way.py:_needs_clip": "the server names its models",
     "base/settings_files.py:construct_mapping": "YAML is for files of the command line",
-    "base/settings_files.py:_table_with": "tables are for files of the command line",
+    "base/settings_files.py:_named_rows": "tables are for files of the command line",
     "base/settings_files.py:load": "YAML is for files of the command line",
     "media/limits.py:value": "the server's environment",
     "editing/arrays.py": "arrays from Python",
@@ -60,7 +60,7 @@ NOT_REACHED = {
     "models/sam.py": "the server's models",
     "models/store.py:find_entry": "a command",
     "media/layer.py": "layers are named by the server",
-    "media/picture_folders.py": "layers are named by the server",
+    "media/png_folders.py": "layers are named by the server",
     "editing/request/own_files.py": "outputs are named by the server",
     "base/files.py:check_output": "outputs are named by the server",
     "base/files.py:check_target": "outputs are named by the server",

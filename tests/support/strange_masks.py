@@ -9,7 +9,7 @@ from soundini.config.recipe import Recipe, RegionConfig
 from soundini.editing.inputs import making_masks
 from soundini.editing.request.edit import EditRequest, MaskRequest
 from soundini.media.video import Video
-from soundini.scene.masks.masks import Masks
+from soundini.scene.masks.files import Masks
 
 SIZE = (64, 96)
 DISC = make.disc_mask(SIZE)

@@ -19,7 +19,7 @@ from soundini.web.guard import (
     TokenBuckets,
     is_loopback,
     read_credentials,
-    refuse_open_door,
+    require_password_for_other_machines,
 )
 from soundini.web.limits import MIB, Limits
 
@@ -247,11 +247,11 @@ def test_credentials_of_the_command_line(tmp_path):
 def test_a_door_to_others_needs_a_password():
     for host in ("127.0.0.1", "127.9.9.9", "::1", "localhost"):
         assert is_loopback(host)
-        refuse_open_door(host, None)
+        require_password_for_other_machines(host, None)
     for host in ("0.0.0.0", "::", "192.168.1.7", "box", "", "localhost.evil"):
         with pytest.raises(ConfigError, match="--auth USER:PASSWORD"):
-            refuse_open_door(host, None)
-        refuse_open_door(host, Credentials("me:correct horse"))
+            require_password_for_other_machines(host, None)
+        require_password_for_other_machines(host, Credentials("me:correct horse"))
 
 
 def test_requests_come_at_a_steady_rate(guarded):

@@ -12,9 +12,9 @@ from soundini.editing.request import mattes
 from soundini.errors import ConfigError, MaskError
 from soundini.media.synthetic.sounds import crackle
 from soundini.media.video import Video
-from soundini.scene.masks.pictures import mask_png
+from soundini.scene.masks.images import mask_png
 from soundini.scene.mattes import Mattes, ParsedMattes
-from soundini.scene.objects.colours import ParsedPicture
+from soundini.scene.objects.colours import ObjectPicker
 from soundini.scene.parser import load_parser
 from soundini.scene.parts import PARTS
 from soundini.web import frame_player, preview_footage, small_frames
@@ -125,7 +125,7 @@ def test_a_small_thing_is_found_before_the_one_behind_it():
     height, width = frame.shape[:2]
     cup = np.s_[int(0.7 * height) : int(0.85 * height), int(0.4 * width) : int(0.48 * width)]
     frame[cup] = 200, 30, 40
-    finder = ParsedPicture(frame, load_parser())
+    finder = ObjectPicker(frame, load_parser())
     finder.at = lambda x, y: np.full((height, width), 255, np.uint8)
     found = finder.smaller_at(0.44, 0.78) > 0
     assert found[cup].mean() > 0.9

@@ -15,7 +15,7 @@ from soundini.config.presets import override
 from soundini.editing.request.edit import EditRequest, MaskRequest, preset_for
 from soundini.editing.request.record import Record
 from soundini.errors import ConfigError, MaskError
-from soundini.scene.masks.masks import read_mask_image
+from soundini.scene.masks.files import read_mask_image
 from soundini.web.exported import exported_recipe, recipe_box
 from thinning import extra
 

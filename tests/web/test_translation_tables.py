@@ -18,7 +18,7 @@ from soundini.base.settings_files import read_json
 from soundini.config.presets import load_preset, override, settings_from
 from soundini.errors import ConfigError, MediaError, Message
 from soundini.media.limits import FRAMES, VIDEO_SECONDS
-from soundini.scene.masks.masks import read_mask_image
+from soundini.scene.masks.files import read_mask_image
 from soundini.scene.masks.shapes import ShapeKind
 from soundini.web.form import EditForm
 from soundini.web.replies import LANGUAGES

@@ -170,7 +170,7 @@ def _delete_in(folder: Path, names: str, prefix: str) -> None:
                         path.unlink()
         if not files_in(folder):
             for path in folder.iterdir():
-                if is_of_system(path):
+                if is_system_file(path):
                     shutil.rmtree(path) if path.is_dir() else path.unlink()
             folder.rmdir()
 
@@ -333,7 +333,7 @@ def _read_lock(path: Path) -> str:
     return ""
 
 
-def is_of_system(path: Path) -> bool:
+def is_system_file(path: Path) -> bool:
     """Return whether an operating system created a file, such as ``.DS_Store``."""
     match = _SYSTEM_FILE_NAME.fullmatch(path.name)
     return match is not None and bool(match[1] or not path.is_dir())
@@ -342,7 +342,9 @@ def is_of_system(path: Path) -> bool:
 def files_in(folder: Path) -> list[Path]:
     """List the content of a folder by name, without files that operating systems create."""
     # The names are sorted, because Windows sorts paths without regard to case.
-    return sorted((p for p in folder.iterdir() if not is_of_system(p)), key=lambda path: path.name)
+    return sorted(
+        (p for p in folder.iterdir() if not is_system_file(p)), key=lambda path: path.name
+    )
 
 
 def file_hash(path: Path) -> str:

@@ -188,13 +188,13 @@ def parse_table(
                     if not lenient:
                         check_quotes(text, delimiter)
                     rows = ((reader.line_num, row) for row in reader)
-                    return list(_table_with(names, rows, delimiter, lenient))
+                    return list(_named_rows(names, rows, delimiter, lenient))
     except csv.Error as error:  # a cell of over 131,072 characters
         raise ValueError(str(error)) from None
     return None
 
 
-def _table_with(
+def _named_rows(
     names: list[str], rows: Iterator[tuple[int, list[str]]], delimiter: str, lenient: bool
 ) -> Iterator[tuple[int, dict[str, str]]]:
     """Name the cells of the rows below a header. Columns and rows that begin with # are comments, and are not checked."""

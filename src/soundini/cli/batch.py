@@ -15,7 +15,7 @@ from soundini.cli.fetching import offer_method
 from soundini.cli.messages import format_count, print_line, shown
 from soundini.cli.options import Force, option
 from soundini.cli.ways import is_slow, print_mattes, print_wait, print_way
-from soundini.config.written import parse_bytes
+from soundini.config.parsing import parse_bytes
 from soundini.editing.batch.cluster.connection import WorkerNeeds, connected
 from soundini.editing.batch.memo import OUTPUT_FIELDS, memoize
 from soundini.errors import ConfigError, SoundiniError, first_few, shell_command

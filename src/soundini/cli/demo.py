@@ -178,12 +178,12 @@ def write_examples(folder: Path) -> list[str]:
 
 def _fetch_clip() -> bool:
     """Download CLIP if it is missing. Without it, say so and return False."""
-    from soundini.models.joint.paper import import_open_clip
+    from soundini.models.joint.paper import find_clip_tokenizer
 
     print("\nNow the paper's method: guided diffusion with CLIP, which takes minutes.")
     print("Missing networks are downloaded first. Ctrl-C stops.", flush=True)
     try:
-        import_open_clip()
+        find_clip_tokenizer()
         fetch([CLIP], yes=True)
     except SoundiniError as error:
         print_warning(f"the sampled edit is left out: {shown(error.message)}")

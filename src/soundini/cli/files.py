@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from soundini.base.files import check_target, check_writable, write_whole
-from soundini.config.written import CURVE_SUFFIXES
+from soundini.config.parsing import CURVE_SUFFIXES
 from soundini.editing.request.own_files import keep_other_files
 from soundini.errors import ConfigError, MediaError
 

@@ -7,9 +7,9 @@ from typing import Annotated, Any, get_args, get_origin, get_type_hints
 
 from tyro.conf import FlagCreatePairsOff, Positional, Suppress
 
-from soundini.config.short_names import OF_EDIT, OF_MASK
+from soundini.config.short_names import EDIT_OPTIONS, MASK_OPTIONS
 
-SETTING_OF = OF_MASK | OF_EDIT
+SETTING_OF = MASK_OPTIONS | EDIT_OPTIONS
 """The setting for which each flag is short: ``heard_as`` for ``sound.heard_as``."""
 FLAG_OF = {setting: flag for flag, setting in SETTING_OF.items()}
 

@@ -62,14 +62,14 @@ def _making_masks(
     from soundini.cli.progress import preparation_status
     from soundini.editing.inputs import making_masks
     from soundini.events import MaskMade
-    from soundini.media.photograph import open_pictures
+    from soundini.media.photograph import open_footage
     from soundini.scene.masks.spool import MaskSpool
 
     request = with_mattes(request, notes)
     if request.mask.region:
         print_mattes(request)
     with closing(MaskSpool()) as spool:
-        with preparation_status() as show, open_pictures(request.video) as video:
+        with preparation_status() as show, open_footage(request.video) as video:
             clip, masks = finish(making_masks(request, video, notes), show)
             for mask in masks:
                 spool.add(mask)
@@ -125,15 +125,15 @@ class MaskExport(_MaskCommand):
     def run(self) -> int:
         from soundini.editing.request.part import part_frames
         from soundini.media.mask_files import check_masks, write_masks
-        from soundini.media.photograph import open_pictures
-        from soundini.media.picture_folders import keep_pictures
+        from soundini.media.photograph import open_footage
+        from soundini.media.png_folders import check_no_images_lost
 
         request = self.request(self.output, "masks/")
         check_masks(request.output, request.inputs, force=self.force)
         if request.output.is_dir() and not self.force:
-            with open_pictures(request.video) as video:
+            with open_footage(request.video) as video:
                 part = part_frames(video, request.start, request.end)
-                keep_pictures(request.output, video, part, are_masks=True)
+                check_no_images_lost(request.output, video, part, are_masks=True)
         notes: list[Message] = []
         with _making_masks(request, notes) as (info, reader, spool):
             masks, footage = iter(spool), reader.read(None)

@@ -23,11 +23,11 @@ from soundini.cli.messages import shown as shown
 from soundini.cli.ways import print_way
 from soundini.config.help import describe, values_of
 from soundini.config.migration.records import dropped_notes
+from soundini.config.parsing import with_curve
 from soundini.config.presets import override, parse_assignments, setting
 from soundini.config.recipe import Recipe, is_tuning
 from soundini.config.section import Section, setting_names, walk_settings
-from soundini.config.short_names import OF_EDIT, OF_MASK
-from soundini.config.written import with_curve
+from soundini.config.short_names import EDIT_OPTIONS, MASK_OPTIONS
 from soundini.editing.request.edit import AddedSound, EditRequest, MaskRequest, recipe_of_next_sound
 from soundini.editing.request.plugins import require_plugins
 from soundini.editing.request.record import Record, dropped_from, read_request
@@ -82,8 +82,8 @@ if TYPE_CHECKING:
     class EditFlags: ...
 
 else:
-    MaskFlags = _make_flags_class("MaskFlags", OF_MASK)
-    EditFlags = _make_flags_class("EditFlags", OF_EDIT)
+    MaskFlags = _make_flags_class("MaskFlags", MASK_OPTIONS)
+    EditFlags = _make_flags_class("EditFlags", EDIT_OPTIONS)
 
 
 def flag_assignments(flags: MaskFlags | EditFlags) -> list[str]:
@@ -334,12 +334,12 @@ class EditOptions:
 def _pin_marks(stored: EditRequest, clip: ClipOptions) -> dict[str, Any]:
     """Tie the points and boxes of a recorded edit to its first frame, if the options name another part of the same video."""
     from soundini.editing.request.part import part_bounds
-    from soundini.media.photograph import open_pictures
+    from soundini.media.photograph import open_footage
 
     is_same_video = (clip.video or stored.video).resolve() == stored.video.resolve()
     if clip.start == stored.start or not is_same_video:
         return {}
-    with open_pictures(stored.video) as video:
+    with open_footage(stored.video) as video:
         first, _ = part_bounds(video, stored.start, None)
     also = [more.model_copy(update={"mask": more.mask.marked_at(first)}) for more in stored.also]
     return {"mask": stored.mask.marked_at(first), "also": also}

@@ -57,13 +57,13 @@ class Web:
                 names=" and ".join(missing),
             )
         from soundini.web.app import address_of, listen, make_app, open_browser, serve
-        from soundini.web.guard import read_credentials, refuse_open_door
+        from soundini.web.guard import read_credentials, require_password_for_other_machines
         from soundini.web.jobs import Keep
         from soundini.web.limits import OWN_MACHINE, Limits
         from soundini.web.service import EditService
 
         credentials = read_credentials(self.auth)
-        refuse_open_door(self.host, credentials)
+        require_password_for_other_machines(self.host, credentials)
         self._check_days()
         offer_models(self.prior)
         prior = starting_fields(prior=self.prior)["prior"]

@@ -14,7 +14,7 @@ from fractions import Fraction
 from itertools import pairwise
 
 from soundini.base.settings_files import parse_number, parse_seconds
-from soundini.config.written import parse_moment, parse_time
+from soundini.config.parsing import parse_moment, parse_time
 from soundini.errors import Message
 
 DETECTED = "auto"

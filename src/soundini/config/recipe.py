@@ -10,10 +10,10 @@ from typing import Annotated, Any, Literal
 from pydantic import Field, field_validator, model_validator
 
 from soundini.base.settings_files import parse_number
+from soundini.config.parsing import parse_bytes
 from soundini.config.pointing import parse_place, place_as_text
 from soundini.config.section import Section, Share
 from soundini.config.sound import SoundConfig
-from soundini.config.written import parse_bytes
 
 Method = Literal["auto", "soundini", "drawn", "blended-diffusion", "layered-atlases", "vqgan-clip"]
 BASELINES = ("blended-diffusion", "layered-atlases", "vqgan-clip")

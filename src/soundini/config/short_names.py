@@ -1,9 +1,9 @@
 """The dotted name of the setting behind each option of ``soundini edit`` and each key of a batch.
 
-``OF_MASK`` has the options that shape the region, and ``OF_EDIT`` all others.
+``MASK_OPTIONS`` has the options that shape the region, and ``EDIT_OPTIONS`` all others.
 """
 
-OF_MASK = {
+MASK_OPTIONS = {
     "mask_label": "region.label",
     "track": "region.track",
     "dilate": "region.dilate",
@@ -12,7 +12,7 @@ OF_MASK = {
     "spread": "region.spread",
     "mattes": "mattes",
 }
-OF_EDIT = {
+EDIT_OPTIONS = {
     "seed": "seed",
     "method": "method",
     "effect": "effect.name",

@@ -5,16 +5,7 @@ from typing import Annotated, Literal
 
 from pydantic import Field, ValidationInfo, field_validator, model_validator
 
-from soundini.config.pointing import (
-    AT_TIMES,
-    DETECTED,
-    during_as_text,
-    parse_during,
-    parse_times,
-    times_as_text,
-)
-from soundini.config.section import Section, Share
-from soundini.config.written import (
+from soundini.config.parsing import (
     Followed,
     parse_band,
     parse_envelope,
@@ -24,6 +15,15 @@ from soundini.config.written import (
     parse_shift,
     parse_time,
 )
+from soundini.config.pointing import (
+    AT_TIMES,
+    DETECTED,
+    during_as_text,
+    parse_during,
+    parse_times,
+    times_as_text,
+)
+from soundini.config.section import Section, Share
 from soundini.errors import Message
 
 _PARSERS = {

@@ -14,8 +14,8 @@ import numpy as np
 from soundini.base.memory import FREE_FRACTION, free_bytes, used_bytes
 from soundini.base.pace import slowness
 from soundini.base.threads import thread_count
+from soundini.config.parsing import parse_bytes
 from soundini.config.recipe import Recipe
-from soundini.config.written import parse_bytes
 from soundini.editing.edit import FileEdit
 from soundini.editing.overview import CODING_SECONDS
 from soundini.editing.passes import Pass

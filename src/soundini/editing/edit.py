@@ -27,7 +27,7 @@ from soundini.models.packs import with_prior
 from soundini.rendering.compositing.dissolves import through_dissolves
 from soundini.rendering.compositing.stream import Frame, Stream
 from soundini.rendering.drawing.change import change_in, loudness_correlation
-from soundini.sampling.windows.seams import SeamMeter
+from soundini.sampling.windows.steadiness import SeamMeter
 from soundini.sampling.windows.store import Progress, WindowStore
 from soundini.scene.large_parser import LargeParser
 from soundini.scene.masks.objects import SUBJECT

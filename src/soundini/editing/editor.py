@@ -15,7 +15,7 @@ from soundini.base.generators import map_events
 from soundini.config.presets import preset_of
 from soundini.config.recipe import Recipe
 from soundini.config.section import settings_from, with_values
-from soundini.config.short_names import OF_EDIT
+from soundini.config.short_names import EDIT_OPTIONS
 from soundini.config.sound import SoundConfig
 from soundini.editing.arguments import CALLER, EditWarning, checked
 from soundini.editing.arrays import array_clip, chosen_request, placed_sound
@@ -54,12 +54,12 @@ from soundini.sampling.pipeline.conversion import (
     as_rate,
     as_sound,
 )
-from soundini.sampling.windows.seams import LazyWarpError
+from soundini.sampling.windows.steadiness import LazyWarpError
 from soundini.sound.track.align import PlacedSound
 from soundini.sound.track.hearing import hear
 
 if TYPE_CHECKING:
-    from soundini.method.terms import OwnTerm
+    from soundini.method.terms import UserTerm
     from soundini.models.packs.pack import ModelPack
 
 Place = str | Sequence[int | float | str]
@@ -123,7 +123,7 @@ class SoundEditor:
         True
     """
 
-    def __init__(self, pack: Pack, *, terms: Sequence[OwnTerm] = ()) -> None:
+    def __init__(self, pack: Pack, *, terms: Sequence[UserTerm] = ()) -> None:
         self._pack = pack
         self._models: str | None = pack.models
         self._load: Callable[[str], ModelPack] = cache(_load_pack)
@@ -139,7 +139,7 @@ class SoundEditor:
         dtype: str = "auto",
         flow: str = "auto",
         sound_encoder: str = "auto",
-        terms: Sequence[OwnTerm] = (),
+        terms: Sequence[UserTerm] = (),
     ) -> SoundEditor:
         """Load models.
 
@@ -541,7 +541,9 @@ def edit_file(
 
 def _settings_in(given: Mapping[str, Any]) -> dict[str, Any]:
     """Return those of some arguments that are short names of settings, by their dotted names."""
-    return {OF_EDIT[name]: v for name, v in given.items() if name in OF_EDIT and v is not None}
+    return {
+        EDIT_OPTIONS[name]: v for name, v in given.items() if name in EDIT_OPTIONS and v is not None
+    }
 
 
 def _added_sound(

@@ -24,7 +24,7 @@ from soundini.editing.request.outputs import check_outputs
 from soundini.editing.request.record import Record, hash_inputs
 from soundini.errors import Message, on_failure
 from soundini.events import EditDone, EditEvent, FileDone, FrameDone, MaskMade
-from soundini.media.layer import layer, layer_notes, writing_pictures
+from soundini.media.layer import layer, layer_notes, writing_layer
 from soundini.media.video import VideoFrame
 from soundini.media.video_info import kept_format, written_fields
 from soundini.media.writer import VideoWriter
@@ -34,11 +34,11 @@ from soundini.sampling.windows.store import WindowStore
 from soundini.sound.track.decided import Decided
 
 if TYPE_CHECKING:
-    from soundini.method.terms import OwnTerm
+    from soundini.method.terms import UserTerm
 
 
 def prepare_edit(
-    request: EditRequest, pack: Pack | None = None, terms: tuple[OwnTerm, ...] = ()
+    request: EditRequest, pack: Pack | None = None, terms: tuple[UserTerm, ...] = ()
 ) -> FileEdit:
     """Check every input and plan the edit, before anything is computed or written.
 
@@ -58,7 +58,7 @@ def preparing_edit(
     *,
     new_folder: bool = False,
     reading: Reading | None = None,
-    terms: tuple[OwnTerm, ...] = (),
+    terms: tuple[UserTerm, ...] = (),
     decided: Sequence[Decided | None] = (),
 ) -> Generator[MaskMade, None, FileEdit]:
     """Prepare an edit and yield the progress. Stop iterating to cancel.
@@ -112,7 +112,7 @@ def run_edit(
         if request.layer is not None:
             first = edit.frames[0]
             start = edit.began
-            layer_writer = writing_pictures(
+            layer_writer = writing_layer(
                 request.layer, edit.info, first=first, start=start, token=token
             )
             write_layer = stack.enter_context(layer_writer)

@@ -59,7 +59,7 @@ from soundini.sound.track.hearing import SoundTrack
 from soundini.sound.track.opening import quiet_opening
 
 if TYPE_CHECKING:
-    from soundini.method.terms import OwnTerm
+    from soundini.method.terms import UserTerm
 
 _WITHOUT_SAM = Message(
     "figures and the ground get rough outlines, because SAM needs transformers; "
@@ -109,7 +109,7 @@ def reading_edit(
     request: EditRequest,
     load: Callable[[], Pack],
     reading: Reading | None = None,
-    terms: tuple[OwnTerm, ...] = (),
+    terms: tuple[UserTerm, ...] = (),
     decided: Sequence[Decided | None] = (),
 ) -> Generator[MaskMade, None, FileEdit]:
     """Read and check the inputs of an edit. Stop iterating to cancel.
@@ -163,7 +163,7 @@ def planning(
     sounds: Sequence[LoadedSound],
     load: Callable[[], Pack],
     notes: list[Message],
-    terms: tuple[OwnTerm, ...] = (),
+    terms: tuple[UserTerm, ...] = (),
     array: np.ndarray | None = None,
     decided: Sequence[Decided | None] = (),
     *,

@@ -45,7 +45,7 @@ from soundini.rendering.materials.ready import plan_ready
 from soundini.rendering.placement.placement import Placements
 from soundini.rendering.placement.region import Region
 from soundini.rendering.placement.staging import Staging
-from soundini.rendering.placement.wading import bare_feet, find_waders
+from soundini.rendering.placement.wading import find_waders, without_wading_feet
 from soundini.sampling.windows.plan import within_shots
 from soundini.sampling.windows.store import Progress
 from soundini.scene.footage import Footage, Seen, moments_of, seen_along
@@ -63,9 +63,9 @@ from soundini.sound.track.showing import beside_speech, without_lingering
 from soundini.sound.track.timeline import presence
 
 if TYPE_CHECKING:
-    from soundini.method.terms import OwnTerm
+    from soundini.method.terms import UserTerm
+    from soundini.sampling.pictures.scene_sampler import SceneSampler
     from soundini.sampling.windows.sampler import Sampler
-    from soundini.sampling.windows.scene_sampler import SceneSampler
 
 SHORTER_BY = 0.5
 """Seconds by which a sound must be too short for a warning."""
@@ -122,7 +122,7 @@ class Pass:
         """The sampler, if it samples frames and not only textures."""
         if self.sampler is None:
             return None
-        from soundini.sampling.windows.scene_sampler import SceneSampler  # which imports torch
+        from soundini.sampling.pictures.scene_sampler import SceneSampler  # which imports torch
 
         return self.sampler if isinstance(self.sampler, SceneSampler) else None
 
@@ -218,11 +218,11 @@ class Pass:
         return self.driver.follows_beat or any(each.has_hits for each in self.effects)
 
     @property
-    def shows_hits(self) -> bool:
+    def shows_onsets(self) -> bool:
         """Whether onsets are visible: in an effect, in sampled frames, or as ripples through the material on an object."""
         if self.painting is not None:
             return self.follows_times or self.painting.is_shaded
-        return self.follows_times or bool(self.scene_sampler and self.scene_sampler.shows_hits)
+        return self.follows_times or bool(self.scene_sampler and self.scene_sampler.shows_onsets)
 
     @property
     def follows_plan(self) -> bool:
@@ -272,7 +272,7 @@ class Pass:
             kept, overlay = divided.in_scene, divided.overlay
             if mattes is not None and self.shows_water and not self._world_at(row):
                 waders = find_waders(stage.inside(self._without_whole(divided.may_wade, number)))
-                kept = stage.framed(bare_feet(stage.inside(kept), waders, mattes), kept)
+                kept = stage.framed(without_wading_feet(stage.inside(kept), waders, mattes), kept)
             kept = kept if overlay is None else np.maximum(kept, overlay.is_solid)
         if kept is not None and self._world_at(row):  # all else that is kept joins its subject
             kept = None if overlay is None else overlay.is_solid.astype(np.float32)
@@ -390,7 +390,7 @@ def plan_pass(
     region: Region,
     track: SoundTrack,
     driver: PlacedSound | None = None,
-    terms: tuple[OwnTerm, ...] = (),
+    terms: tuple[UserTerm, ...] = (),
 ) -> Pass:
     """Write the cue sheet of a sound, and plan what is drawn and sampled.
 

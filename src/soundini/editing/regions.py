@@ -49,7 +49,7 @@ from soundini.scene.objects.followed import subjects_of
 from soundini.scene.objects.followed_cast import FollowedCast, following_cast
 from soundini.scene.objects.following import load_network
 from soundini.scene.parts import FOREGROUND
-from soundini.scene.picture import find_backdrop
+from soundini.scene.postproduction import find_backdrop
 from soundini.scene.shot import ShotFootage
 from soundini.scene.tracking import FLOW_SIDE
 from soundini.sound.hearing.listener import NO_EFFECT

@@ -4,8 +4,8 @@ import math
 from collections.abc import Iterator
 from pathlib import Path
 
+from soundini.config.parsing import parse_moment
 from soundini.config.pointing import parse_during, parse_times
-from soundini.config.written import parse_moment
 from soundini.editing.request.edit import SELF, EditRequest
 from soundini.editing.request.silence import level_of
 from soundini.editing.sounds import driver_config

@@ -257,7 +257,7 @@ def unused_options(pass_: Pass, mask: MaskRequest) -> Iterator[Message]:
             {"option": Option("sound.times"), "typed": typed, "time": typed.replace(",", ".")},
         )
     is_played_then = AT_TIMES in (pass_.recipe.sound.at, pass_.recipe.sound.loudest_at)
-    if pass_.driver.given_times is not None and not pass_.shows_hits and not is_played_then:
+    if pass_.driver.given_times is not None and not pass_.shows_onsets and not is_played_then:
         yield Message(
             "{option} changes nothing: this effect has no hits; {beat} lets it pulse at those times",
             {"option": Option("sound.times"), "beat": Option("sound.envelope", "beat")},
@@ -336,7 +336,7 @@ def misses(pass_: Pass) -> Iterator[Message]:
             {"option": Option("sound.during"), "times": _listed(outside), **part},
         )
     given = pass_.driver.given_times
-    if given is None or not pass_.shows_hits:
+    if given is None or not pass_.shows_onsets:
         return
     if len(absent := given[presence(pass_.driver.during, given + SAME_TIME, 0) == 0]):
         yield Message(

@@ -10,7 +10,7 @@ from soundini.base.pixels import smoothstep
 from soundini.kit import Canvas, Factor, Moment, Scene, Settings, Shot, Size, effect, rgb
 from soundini.kit.amounts import recent_onsets, weather_amount
 from soundini.kit.fragments import Sheet, ambient_light, background_defocus
-from soundini.kit.light import SMALL_SKY, choose_open_column, distant_matte, sky_height
+from soundini.kit.open_sky import MIN_SKY_COVERAGE, choose_open_column, distant_matte, sky_height
 
 SUNLIGHT_COLOR = (1.0, 0.76, 0.42)
 DARK_PLUMAGE = (0.13, 0.11, 0.12)
@@ -58,7 +58,7 @@ class BirdSettings(Settings):
 def _choose_plumage(shot: Shot) -> list[tuple[float, float, float]]:
     """Choose dark birds for a sky or a bright background, and white ones otherwise."""
     luminance = np.median([view.colors[: len(view.colors) // 2].mean(-1) for view in shot.views])
-    is_bright = shot.layout.sky >= SMALL_SKY or luminance > BRIGHT_BACKGROUND
+    is_bright = shot.layout.sky >= MIN_SKY_COVERAGE or luminance > BRIGHT_BACKGROUND
     return [DARK_PLUMAGE if is_bright else WHITE_PLUMAGE] * len(shot)
 
 

@@ -29,7 +29,7 @@ from soundini.kit import (
 from soundini.kit.amounts import darkness_amount, recent_onsets
 from soundini.kit.dusk import darken, draw_night_sky
 from soundini.kit.lamps import LIGHT_SPACING, figure_matte, halo_around, illuminate
-from soundini.kit.light import SMALL_SKY, choose_open_column, distant_matte, sky_height
+from soundini.kit.open_sky import MIN_SKY_COVERAGE, choose_open_column, distant_matte, sky_height
 from soundini.kit.strokes import draw_lines
 
 PALETTES = {
@@ -182,7 +182,7 @@ def fireworks(scene: Scene[FireworksSettings], canvas: Canvas) -> Iterator[Layer
     for shell in [*_distant_shells(scene), *shells]:
         shell.draw(lines, scene.unit)
     backdrop = distant_matte(scene, canvas.sky)
-    if scene.layout.sky < SMALL_SKY:
+    if scene.layout.sky < MIN_SKY_COVERAGE:
         backdrop = _darken_backdrop(scene, canvas, backdrop)
 
     yield "light"
@@ -243,7 +243,7 @@ def _shell_at_onset(scene: Scene[FireworksSettings], onset: Moment) -> Shell:
         return _make_shell(scene, rng, point[:2], POINTED_SIZE * min(scene.size), onset.age)
     height, width = scene.box_size
     column, openness = choose_open_column(scene, onset, rng)
-    room = min(0.95, 0.3 + openness) if scene.layout.sky >= SMALL_SKY else SKYLESS_ROOM
+    room = min(0.95, 0.3 + openness) if scene.layout.sky >= MIN_SKY_COVERAGE else SKYLESS_ROOM
     row = scene.box[0].start + room * rng.uniform(0.2, 0.38) * height + onset.camera_since_onset[1]
     size = room**0.5 * min(scene.size[0], 1.3 * height, 1.3 * width)
     return _make_shell(scene, rng, (row, column), size, onset.age)

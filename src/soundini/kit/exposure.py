@@ -50,7 +50,7 @@ def bloom(light: np.ndarray) -> np.ndarray:
     return np.sum([share * blur(light, width * len(light)) for share, width in BLOOM_HALOS], 0)
 
 
-def lit_by(image: np.ndarray, light: np.ndarray) -> np.ndarray:
+def relighting_gain(image: np.ndarray, light: np.ndarray) -> np.ndarray:
     """Return the factors by which a small image gets brighter under added light, which is given in multiples of its own light.
 
     Highlights take the colour of the light instead of burning out.

@@ -117,7 +117,7 @@ def _find_shoreline(scene: Scene, basin: Basin, wet: np.ndarray, figures: np.nda
     return height - cv2.blur(level.sum(0, keepdims=True), (height // 4 | 1, 1))
 
 
-def seen_in_waves(
+def sample_reflection(
     image: np.ndarray, first: float, down: np.ndarray, right: np.ndarray, last: float = 1.0
 ) -> np.ndarray:
     """Sample a :func:`mirror_image` for the water between two rows, displaced by waves. All lengths are frame heights.

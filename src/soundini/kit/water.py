@@ -36,9 +36,11 @@ from soundini.scene.layers import Foreground
 from soundini.scene.legs import find_dry_part
 from soundini.scene.parts import FOREGROUND, total_share
 
-HAS_WATER = 0.2  # fraction of a region from which its own water gets waves, and no flood comes
-HAS_GROUND = 0.1  # fraction of a region that must be ground for water to cover it
-WADE = 0.25  # fraction of a figure's height that water covers at most
+MIN_WATER_COVERAGE = (
+    0.2  # fraction of a region from which its own water gets waves, and no flood comes
+)
+MIN_GROUND_COVERAGE = 0.1  # fraction of a region that must be ground for water to cover it
+MAX_WADING_FRACTION = 0.25  # fraction of a figure's height that water covers at most
 UNSEEN_SKY_COLOR = np.array([0.88, 0.95, 1.0], np.float32)  # relative to the frame's highlights
 
 # Water in front of a scene without ground.
@@ -102,8 +104,8 @@ def find_basin(scene: Scene, is_portrait: bool = False) -> Basin:
     if scene.has_region:
         maps = layout.waters, layout.low
         water, ground = (region_mean(scene, crop_to_frame(scene, each)) for each in maps)
-    has_water = water > HAS_WATER
-    in_front = not has_water and ground <= HAS_GROUND
+    has_water = water > MIN_WATER_COVERAGE
+    in_front = not has_water and ground <= MIN_GROUND_COVERAGE
     far_edge = 0.0
     if in_front:
         rows = scene.box[0]
@@ -261,7 +263,9 @@ def _find_submerged(
         feet = lerp(foot, legs, smoothstep(overhang, *OVERHANG_RANGE))
         top = cv2.erode(tops[part], np.ones((1, round(BULGE_WIDTH * height / step) | 1), np.uint8))
         is_narrow = cv2.morphologyEx(is_surface[part].view(np.uint8), cv2.MORPH_CLOSE, reach) > 0
-        deepest = np.minimum(WADE * (foot - top), np.where(is_narrow, height, lapping * height))
+        deepest = np.minimum(
+            MAX_WADING_FRACTION * (foot - top), np.where(is_narrow, height, lapping * height)
+        )
         depth = np.minimum(water_rows[part] - feet, rows[part] - (foot - deepest))
         sunk[part] = (depth + 1).clip(0, 1) * ~is_figure[part]
 
@@ -269,7 +273,9 @@ def _find_submerged(
         box = box[0], slice(max(0, box[1].start - reach.size), box[1].stop + reach.size)
         numbers = labels[box].astype(np.intp)
         feet = _feet_of_figures(figures, numbers, contact[box], reach, step)
-        waterlines = (figures.bottom - WADE * (figures.bottom - figures.top)).astype(np.float32)
+        waterlines = (figures.bottom - MAX_WADING_FRACTION * (figures.bottom - figures.top)).astype(
+            np.float32
+        )
         depth = np.minimum(water_rows[box] - feet, rows[box[0]] - waterlines.take(numbers))
         sunk[box] += (depth + 1).clip(0, 1) * is_figure[box]
 

@@ -15,7 +15,7 @@ import numpy as np
 from soundini.base.pixels import blend, blur, box_above, lerp, patches, read, scale, smoothstep
 from soundini.base.resize import shrink
 from soundini.kit.ground import FOCAL_LENGTH
-from soundini.kit.mirror import SPACING, mirror_image, seen_in_waves
+from soundini.kit.mirror import SPACING, mirror_image, sample_reflection
 from soundini.kit.scene import Scene
 from soundini.kit.water import Basin, daylight, sunlight
 
@@ -119,7 +119,7 @@ def shade_water(
     down = (1 - 0.55 * roughness) * REFLECTION_SHIFT_DOWN * slope
     right = REFLECTION_SHIFT_RIGHT * near * surface.slope_right
     top, bottom = basin.first + surface.rows.start, basin.first + surface.rows.stop
-    reflection = seen_in_waves(reflection, top / height, down, right, bottom / height)
+    reflection = sample_reflection(reflection, top / height, down, right, bottom / height)
     water = blend(surface.body, reflection, _fresnel(slope + (0.06 + 0.65 * view_angle)))
     water = shrink(water, surface.foam.shape[::-1])
     water = _add_foam(water, surface, light.white, _whitewater_height(alpha))

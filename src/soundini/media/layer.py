@@ -34,7 +34,7 @@ from soundini.base.files import (
 )
 from soundini.errors import MediaError, Message
 from soundini.media.color import SDR, ColorTags, frame_of
-from soundini.media.picture_folders import (
+from soundini.media.png_folders import (
     PNG_NAME,
     check_folder,
     hidden_mask_name,
@@ -43,7 +43,7 @@ from soundini.media.picture_folders import (
     png_name,
 )
 from soundini.media.video import Video
-from soundini.media.video_info import PictureFormat, VideoInfo
+from soundini.media.video_info import FrameFormat, VideoInfo
 from soundini.media.writer import configure_encoder, timecode_of
 
 _BLEED_CELL_PIXELS = 16
@@ -162,9 +162,9 @@ def is_video_name(path: Path) -> bool:
 
 
 @contextmanager
-def writing_pictures(
+def writing_layer(
     path: Path,
-    like: PictureFormat,
+    like: FrameFormat,
     *,
     first: int = 0,
     start: Fraction = Fraction(0),
@@ -194,7 +194,7 @@ def writing_pictures(
         drop_unfinished(path, token)
 
 
-def layer_notes(path: Path, like: PictureFormat) -> tuple[Message, ...]:
+def layer_notes(path: Path, like: FrameFormat) -> tuple[Message, ...]:
     """Describe in one line each what the user must know to place a layer over its video."""
     notes = tuple(png_folder_notes(path, like))
     if not isinstance(like, VideoInfo) or like.hdr is None:
@@ -207,7 +207,7 @@ def layer_notes(path: Path, like: PictureFormat) -> tuple[Message, ...]:
     return (*notes, converted)
 
 
-def png_folder_notes(path: Path, like: PictureFormat) -> Iterator[Message]:
+def png_folder_notes(path: Path, like: FrameFormat) -> Iterator[Message]:
     """Yield what the user must set by hand, because a folder of PNGs states no pixel aspect and no times."""
     if is_video_name(path):
         return
@@ -227,7 +227,7 @@ def png_folder_notes(path: Path, like: PictureFormat) -> Iterator[Message]:
     )
 
 
-def _even_rate(like: PictureFormat) -> Fraction | None:
+def _even_rate(like: FrameFormat) -> Fraction | None:
     if not isinstance(like, VideoInfo) or like.is_photograph:
         return None
     with Video(like.path) as reader:
@@ -235,7 +235,7 @@ def _even_rate(like: PictureFormat) -> Fraction | None:
 
 
 @contextmanager
-def _writing_pngs(path: Path, like: PictureFormat, first: int, token: str) -> Iterator[_WriteRgba]:
+def _writing_pngs(path: Path, like: FrameFormat, first: int, token: str) -> Iterator[_WriteRgba]:
     partial = partial_path(path, token)
     rate = _even_rate(like)
     drop_unfinished(path, token)
@@ -261,7 +261,7 @@ def _writing_pngs(path: Path, like: PictureFormat, first: int, token: str) -> It
 
 @contextmanager
 def _writing_video(
-    path: Path, like: PictureFormat, start: Fraction, token: str, comment: str
+    path: Path, like: FrameFormat, start: Fraction, token: str, comment: str
 ) -> Iterator[_WriteRgba]:
     container_format, codec, pixels, options = _VIDEO_FORMATS[path.suffix.lower()]
     rate = like.nominal_rate

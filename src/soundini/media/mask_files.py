@@ -12,8 +12,8 @@ import numpy as np
 from soundini.base.files import check_output, check_target, check_writable, write_whole
 from soundini.errors import ConfigError, Message, Option
 from soundini.media.color import SDR
-from soundini.media.layer import check_layer, is_video_name, png_folder_notes, writing_pictures
-from soundini.media.picture_folders import marked_png
+from soundini.media.layer import check_layer, is_video_name, png_folder_notes, writing_layer
+from soundini.media.png_folders import marked_png
 from soundini.media.video_info import VideoInfo
 from soundini.media.writer import VideoWriter
 
@@ -83,7 +83,7 @@ def write_masks(
             for grey, time, duration in timed:
                 writer.write(np.dstack([grey] * 3), time, duration)
         return ()
-    with writing_pictures(path, info, first=first, start=start, comment=comment) as write:
+    with writing_layer(path, info, first=first, start=start, comment=comment) as write:
         for grey, time, duration in timed:
             white = np.full_like(grey, 255)
             write(

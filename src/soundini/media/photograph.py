@@ -18,16 +18,16 @@ from soundini.media.color import BT709, BT2020, HLG, PQ, SDR
 from soundini.media.containers import BLOCK_BYTES, read_at
 from soundini.media.file_cache import once_per_file
 from soundini.media.hdr import sdr_from_hdr
-from soundini.media.limits import MAX_PIXELS, MIN_SIDE, SOUND_SECONDS, check_size
-from soundini.media.opening import reason
-from soundini.media.pictures import (
+from soundini.media.images import (
     decode_still,
     is_raw,
     is_still_image,
-    open_picture,
+    open_image,
     pages,
     upright_size,
 )
+from soundini.media.limits import MAX_PIXELS, MIN_SIDE, SOUND_SECONDS, check_size
+from soundini.media.opening import reason
 from soundini.media.video import Video, VideoFrame
 from soundini.media.video_info import Orientation, VideoInfo
 
@@ -53,7 +53,7 @@ def is_photograph(path: Path) -> bool:
             return False
         if is_raw(path):
             return True
-        with open_picture(path) as image:
+        with open_image(path) as image:
             if image.format != "TIFF" and len(pages(image)) > 1:
                 return False
             if image.width * image.height > MAX_PIXELS:
@@ -139,7 +139,7 @@ class Photograph(Video):
         return np.asarray(Image.fromarray(rgb).resize((width, height), Image.Resampling.BICUBIC))
 
 
-def open_pictures(path: Path) -> Video:
+def open_footage(path: Path) -> Video:
     """Open a video, or a photograph as one frame."""
     return Photograph(path) if is_photograph(path) else Video(path)
 
@@ -170,7 +170,7 @@ def _read(path: Path) -> _Still:
     try:
         if (frame := decode_still(path)) is not None:
             return _prepare(path, _image_of_frame(path, frame))
-        with open_picture(path) as image:
+        with open_image(path) as image:
             return _prepare(path, image)
     except MediaError, MemoryError:
         raise

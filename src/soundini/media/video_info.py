@@ -90,7 +90,7 @@ class Orientation(NamedTuple):
 
 
 @dataclass(frozen=True)
-class PictureFormat:
+class FrameFormat:
     """The properties that an output takes from its source.
 
     Attributes:
@@ -120,7 +120,7 @@ class PictureFormat:
 
 
 @dataclass(frozen=True, kw_only=True)
-class VideoInfo(PictureFormat):
+class VideoInfo(FrameFormat):
     """The description of a video file. The size and the aspect ratio are those of the upright, cropped frames.
 
     Attributes:

@@ -30,7 +30,7 @@ from soundini.media.output_sound import AudioMode, OutputSound, chapters_between
 from soundini.media.pyav import Filters
 from soundini.media.sound import Sound
 from soundini.media.video import VideoFrame
-from soundini.media.video_info import FieldOrder, PictureFormat
+from soundini.media.video_info import FieldOrder, FrameFormat
 
 _MAX_THREADS = 4
 _MAX_ENCODED_PIXELS = 3 * 1920 * 1080
@@ -83,7 +83,7 @@ class VideoWriter:
     def __init__(
         self,
         path: str | Path,
-        like: PictureFormat,
+        like: FrameFormat,
         *,
         pixel_format: str | None = None,
         crf: int = 18,
@@ -267,7 +267,7 @@ class VideoWriter:
 
 
 def configure_encoder(
-    context: VideoCodecContext, like: PictureFormat, pixel_format: str, tags: ColorTags
+    context: VideoCodecContext, like: FrameFormat, pixel_format: str, tags: ColorTags
 ) -> None:
     context.width = like.width
     context.height = like.height
@@ -280,7 +280,7 @@ def configure_encoder(
     context.color_trc = tags.transfer
 
 
-def timecode_of(like: PictureFormat, start: Fraction, default: str = "") -> dict[str, str]:
+def timecode_of(like: FrameFormat, start: Fraction, default: str = "") -> dict[str, str]:
     """Return the timecode ``start`` seconds after the source's, as metadata. It is empty without a timecode or a default."""
     rate = like.nominal_rate
     after = timecode_after(dict(like.about).get("timecode", default), round(start * rate), rate)

@@ -42,12 +42,12 @@ class WindowInputs:
     pairs: FlowPairs
 
 
-OwnTerm = WeightedTerm | Callable[[WindowInputs], WeightedTerm]
+UserTerm = WeightedTerm | Callable[[WindowInputs], WeightedTerm]
 """A guidance term of the caller: one for all windows, or a function that makes one for each window."""
 
 
 def make_terms(
-    terms: Sequence[OwnTerm], describe: Callable[[], WindowInputs]
+    terms: Sequence[UserTerm], describe: Callable[[], WindowInputs]
 ) -> list[WeightedTerm]:
     """Call the functions among a user's terms with the result of ``describe``, which is slow and runs only if needed."""
     made = list(terms)

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Self
 
 from safetensors import SafetensorError, safe_open
 
-from soundini.base.files import is_of_system
+from soundini.base.files import is_system_file
 from soundini.errors import Message, ModelError
 from soundini.models.config import EMBEDDED, embedded_folder
 from soundini.models.ready import READY_PACK, TABLE
@@ -85,7 +85,7 @@ class Pack:
         weights = {
             n: p
             for n, p in sorted(files.items())
-            if p.suffix in WEIGHT_SUFFIXES and not is_of_system(p)
+            if p.suffix in WEIGHT_SUFFIXES and not is_system_file(p)
         }
         return {n: p for n, p in weights.items() if Path(n).parts[0] != VQGAN_FOLDER}
 

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Sequence
 
 from soundini.config.recipe import Recipe
-from soundini.method.terms import OwnTerm
+from soundini.method.terms import UserTerm
 from soundini.models.packs.pack import ModelPack
 from soundini.rendering.cues.sheet import Cues
 from soundini.rendering.materials.painting import Painting
@@ -25,7 +25,7 @@ def plan_sampling(
     placements: Placements,
     *,
     driver: AlignedSound,
-    terms: tuple[OwnTerm, ...] = (),
+    terms: tuple[UserTerm, ...] = (),
 ) -> tuple[Sampler, Painting | None]:
     """Embed the sound and plan the windows. If only textures are sampled, also plan how they are painted into the frames.
 

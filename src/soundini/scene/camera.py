@@ -18,7 +18,7 @@ from soundini.base.runs import runs
 from soundini.base.threads import one_thread
 from soundini.scene.dissolves import dissolved_shares, find_dissolves
 from soundini.scene.matching import RELIABLE_LIKENESS, BackgroundTracker, Match, Motion, SmallFrame
-from soundini.scene.picture import find_overlays
+from soundini.scene.postproduction import find_overlays
 from soundini.scene.shot import ShotFootage, analyse_shots
 
 VIEW_STEP = 8

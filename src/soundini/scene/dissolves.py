@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 import cv2
 import numpy as np
 
-from soundini.scene.picture import BLACK_LEVEL, BLANK_DEVIATION, NOISE_LEVELS, OVERLAY
+from soundini.scene.postproduction import BLACK_LEVEL, BLANK_DEVIATION, NOISE_LEVELS, OVERLAY
 
 _TRIED_LENGTHS = (4, 6, 9, 13, 19, 27, 38, 54, 80)
 """Distances between two frames that are tried as the ends of a dissolve."""

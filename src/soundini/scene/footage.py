@@ -67,12 +67,12 @@ class Footage:
         """Return the rows of a shot. A still has only one."""
         return range(shot.first, shot.first + (1 if self.is_still else len(shot)))
 
-    def slates(self) -> Iterator[Slate]:
+    def slates(self) -> Iterator[FrameInfo]:
         numbers = iter(self.frames)
         for index, shot in enumerate(self.camera.shots):
             for frame, is_hidden in enumerate(shot.is_hidden.tolist()):
                 is_wanted = bool(shot.is_edited[frame])
-                yield Slate(next(numbers), index, shot.stage(frame), is_hidden, is_wanted)
+                yield FrameInfo(next(numbers), index, shot.stage(frame), is_hidden, is_wanted)
 
     @property
     def is_edited(self) -> np.ndarray:
@@ -246,7 +246,7 @@ def no_frame(video: Path, start: object) -> MediaError:
 
 
 @dataclass(frozen=True)
-class Slate:
+class FrameInfo:
     """What is known of a frame before its pixels are analysed.
 
     Args:
@@ -283,14 +283,14 @@ class Seen:
 
 
 def seen_along(
-    source: MatteSource, images: Iterable[np.ndarray], slates: Iterable[Slate] | None = None
+    source: MatteSource, images: Iterable[np.ndarray], slates: Iterable[FrameInfo] | None = None
 ) -> Iterator[Seen]:
     """Give frames their mattes, shot by shot: parse, propagate, fit the outlines, and steady them. A few are read ahead.
 
     Args:
         slates: by default the frames are one shot, without bars.
     """
-    frames = zip(map(Slate, count()) if slates is None else slates, images, strict=False)
+    frames = zip(map(FrameInfo, count()) if slates is None else slates, images, strict=False)
     trackers: dict[int, FigureTracker] = {}
     for (shot, is_wanted, _), numbered in groupby(enumerate(frames), _run_key):
         run = (frame for _, frame in numbered)
@@ -313,13 +313,13 @@ def seen_roughly(footage: Footage) -> Iterator[Seen]:
             yield seen[view]
 
 
-def _run_key(frame: tuple[int, tuple[Slate, np.ndarray]]) -> tuple[int, bool, int]:
+def _run_key(frame: tuple[int, tuple[FrameInfo, np.ndarray]]) -> tuple[int, bool, int]:
     """Return a key that is the same for consecutive frames whose mattes are found together."""
     row, (slate, _) = frame
     return slate.shot, slate.is_wanted, slate.number - row
 
 
-def _clear_frames(frames: Iterable[tuple[Slate, np.ndarray]]) -> Iterator[np.ndarray]:
+def _clear_frames(frames: Iterable[tuple[FrameInfo, np.ndarray]]) -> Iterator[np.ndarray]:
     """Yield each frame without its fade. A hidden frame is replaced by the last clear one of its shot, or the next."""
     for _, shot in groupby(frames, lambda frame: frame[0].shot):
         scene, leading = None, []
@@ -349,10 +349,10 @@ class _ParsedFrame(NamedTuple):
 
 
 def _parse_run(
-    source: MatteSource, frames: Iterator[tuple[Slate, np.ndarray]], tracker: FigureTracker
+    source: MatteSource, frames: Iterator[tuple[FrameInfo, np.ndarray]], tracker: FigureTracker
 ) -> Iterator[_ParsedFrame]:
     """Parse consecutive frames of one shot. The source reads ahead, so the frames wait in queues for their mattes."""
-    waiting: deque[tuple[Slate, np.ndarray]] = deque()
+    waiting: deque[tuple[FrameInfo, np.ndarray]] = deque()
     scenes: deque[np.ndarray] = deque()
 
     def read() -> Iterator[np.ndarray]:

@@ -11,7 +11,7 @@ import cv2
 import numpy as np
 
 from soundini.base.resize import shrink
-from soundini.scene.picture import BLACK_LEVEL, BLANK_DEVIATION
+from soundini.scene.postproduction import BLACK_LEVEL, BLANK_DEVIATION
 
 RELIABLE_LIKENESS = 0.25
 """Likeness from which a match shows which cells belong to the background."""

@@ -33,7 +33,7 @@ from soundini.scene.layers import Layers
 from soundini.scene.outlines import Outlines
 from soundini.scene.parser import Parser, load_parser
 from soundini.scene.parts import FOREGROUND, IS_FIGURE, PARTS, total_share, with_front
-from soundini.scene.picture import BLANK_DEVIATION
+from soundini.scene.postproduction import BLANK_DEVIATION
 from soundini.scene.propagation import Carried, Guesses, carry, mix, propagate
 from soundini.scene.shot import ShotFootage
 from soundini.scene.stage import Stage

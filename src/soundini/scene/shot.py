@@ -15,7 +15,7 @@ import numpy as np
 
 from soundini.base.runs import runs
 from soundini.scene.matching import Match, Motion
-from soundini.scene.picture import (
+from soundini.scene.postproduction import (
     BLANK_DEVIATION,
     WHOLE,
     Edges,

@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 
 from soundini.base.resize import shrink
-from soundini.scene.picture import WHOLE, Edges, within
+from soundini.scene.postproduction import WHOLE, Edges, within
 
 FAINTEST = 0.02
 """Opacity below which a faded frame shows nothing of the scene."""

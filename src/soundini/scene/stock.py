@@ -39,7 +39,7 @@ _MIN_EXPOSURE = 0.12
 
 
 @dataclass(frozen=True)
-class Stock:
+class CameraLook:
     """How a camera has rendered a frame.
 
     Args:
@@ -55,7 +55,7 @@ class Stock:
     grain: float
 
     @classmethod
-    def of(cls, image: np.ndarray) -> Stock:
+    def of(cls, image: np.ndarray) -> CameraLook:
         """Measure an image, ``uint8 [H, W, 3]``."""
         rows = np.ascontiguousarray(image[::_MEASURED_ROW_STEP])
         share = cv2.calcHist([rows.reshape(len(rows), -1)], [0], None, [256], [0, 256]).cumsum()

@@ -116,7 +116,7 @@ def refine_edge(image: np.ndarray, alpha: np.ndarray) -> np.ndarray:
     return lerp(alpha, solved, trust * smoothstep(residual, 0.12, 0.04))
 
 
-def own_colours(image: np.ndarray, alpha: np.ndarray) -> np.ndarray:
+def foreground_colours(image: np.ndarray, alpha: np.ndarray) -> np.ndarray:
     """Return the foreground's colours without the old background, by blur fusion (Forte and Pitié, 2021)."""
 
     def fuse(

@@ -17,9 +17,9 @@ from soundini.editing.source import open_source
 from soundini.editing.way import choose_ways
 from soundini.errors import ConfigError, MaskError
 from soundini.models.store import SMALL_PACK
-from soundini.scene.masks.masks import read_mask_image
+from soundini.scene.masks.files import read_mask_image
+from soundini.scene.masks.images import mask_png, picture_size
 from soundini.scene.masks.objects import parse_marks
-from soundini.scene.masks.pictures import mask_png, picture_size
 from soundini.scene.masks.shapes import ShapeKind, shape_mask
 from soundini.web.errors import blaming
 from soundini.web.form import EditForm, PaintedMask

@@ -21,7 +21,7 @@ from soundini.errors import MediaError
 from soundini.media.synthetic import FILE, demo_clip
 from soundini.media.video import Video
 from soundini.media.writer import VideoWriter
-from soundini.scene.masks.pictures import mask_png
+from soundini.scene.masks.images import mask_png
 from soundini.scene.masks.shapes import shape_mask
 from soundini.web.errors import MissingError
 from soundini.web.form import EXAMPLE, READY, EditForm

@@ -17,8 +17,8 @@ from soundini.base.settings_files import MAX_JSON, read_json
 from soundini.editing.request.edit import MaskRequest
 from soundini.editing.request.paths import resolve_named
 from soundini.media.containers import boxes, read_at
-from soundini.scene.masks.masks import read_mask_image
-from soundini.scene.masks.pictures import mask_png, picture_size
+from soundini.scene.masks.files import read_mask_image
+from soundini.scene.masks.images import mask_png, picture_size
 
 _BOX_TYPE = b"uuid" + UUID("5b3f9c0e-6a41-4d0c-9f7e-2c8a51d0e6b4").bytes
 """Type of the MP4 box that contains a recipe. ISO/IEC 14496-12 reserves ``uuid`` for such extensions."""

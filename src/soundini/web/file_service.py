@@ -18,7 +18,7 @@ from soundini.models.pack import sound_classes
 from soundini.rendering.drawing.catalog import EffectEntry, catalog
 from soundini.scene.masks.parts import parts_of
 from soundini.scene.mattes import matte_source
-from soundini.scene.objects.colours import ParsedPicture
+from soundini.scene.objects.colours import ObjectPicker
 from soundini.scene.objects.following import ObjectNetwork, load_network
 from soundini.scene.parser import load_parser
 from soundini.sound.hearing.listener import NO_EFFECT
@@ -47,7 +47,7 @@ class FileService:
         self._loading = threading.Lock()
         self._parsing = threading.Lock()
         self._copying = threading.Lock()
-        self._parsed_frames = LruCache[ParsedPicture](_CACHED_PARSES)
+        self._parsed_frames = LruCache[ObjectPicker](_CACHED_PARSES)
         self._object_network: ObjectNetwork | None = None
         self._thumbnails = Thumbnails(uploads.root, models)
 
@@ -113,9 +113,9 @@ class FileService:
         """Return the mask of the object at a point of a frame, or of a ``smaller`` piece of it, found by its colours."""
         self.uploads.find(owner, file_id)  # refuses files of others, which may be cached
 
-        def parse() -> ParsedPicture:
+        def parse() -> ObjectPicker:
             frame = self.frame(owner, file_id, index, PARSED_SIDE)
-            return ParsedPicture(frame, load_parser(self.models))
+            return ObjectPicker(frame, load_parser(self.models))
 
         with self._parsing:
             parsed = self._parsed_frames.get_or_make((file_id, index), parse)

@@ -41,7 +41,7 @@ from soundini.scene.fine_mattes import FineMattes
 from soundini.scene.footage import Footage, seen_along
 from soundini.scene.mattes import KEYFRAME_STEP
 from soundini.scene.parts import PARTS
-from soundini.scene.picture import within
+from soundini.scene.postproduction import within
 from soundini.web.browser_copies import PREVIEW_SIDE, as_jpeg
 from soundini.web.downloads import refuse_while_installing
 from soundini.web.draft_priority import DraftPriority

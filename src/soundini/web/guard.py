@@ -108,7 +108,7 @@ def is_loopback(host: str) -> bool:
         return False
 
 
-def refuse_open_door(host: str, credentials: Credentials | None) -> None:
+def require_password_for_other_machines(host: str, credentials: Credentials | None) -> None:
     """Refuse to listen without a password where other machines can connect."""
     if credentials is None and not is_loopback(host):
         raise ConfigError(

@@ -35,7 +35,7 @@ from soundini.errors import ConfigError
 from soundini.models.config import EMBEDDED
 from soundini.models.ready import READY_PACK
 from soundini.models.store import LIGHT_PACK, SMALL_PACK
-from soundini.scene.masks.pictures import mask_png
+from soundini.scene.masks.images import mask_png
 from soundini.scene.masks.shapes import ShapeKind, shape_mask
 from soundini.web.form import FIELD_SETTINGS, READY, EditForm, FurtherSound
 from soundini.web.synthetic_sounds import SYNTHESES, Synthesis, add_synthetic_sound

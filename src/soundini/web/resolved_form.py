@@ -10,9 +10,9 @@ from fractions import Fraction
 from functools import cached_property
 from pathlib import Path
 
+from soundini.config.parsing import parse_moment
 from soundini.config.pointing import parse_during
 from soundini.config.recipe import Recipe
-from soundini.config.written import parse_moment
 from soundini.editing.request.edit import SELF, EditRequest
 from soundini.editing.request.part import FootageKey, key_of
 from soundini.editing.source import open_source

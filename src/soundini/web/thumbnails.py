@@ -23,7 +23,7 @@ from soundini.editing.inputs import Reading
 from soundini.editing.models import ModelCache
 from soundini.editing.request.edit import EditRequest, preset_for
 from soundini.events import FrameDone
-from soundini.media.video_info import PictureFormat
+from soundini.media.video_info import FrameFormat
 from soundini.media.writer import VideoWriter
 from soundini.models.pack import ReadyPack
 from soundini.models.ready import READY_PACK, ready_material
@@ -102,9 +102,7 @@ class Thumbnails:
         path = Path(tempfile.mkdtemp(dir=self._folder / "incoming")) / "still.mp4"
         step = Fraction(1, _STILL_FRAME_RATE)
         height, width, _ = rgb.shape
-        video_format = PictureFormat(
-            width=width, height=height, frame_rate=1 / step, time_base=step
-        )
+        video_format = FrameFormat(width=width, height=height, frame_rate=1 / step, time_base=step)
         with VideoWriter(path, video_format, preset="veryfast") as writer:
             for number in range(_STILL_SECONDS * _STILL_FRAME_RATE):
                 writer.write(rgb, number * step, step)

@@ -32,8 +32,8 @@ from soundini.media.photograph import Photograph, is_photograph
 from soundini.media.sound import load_sound, require_audible
 from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo
-from soundini.scene.masks.masks import read_mask_image
-from soundini.scene.masks.pictures import picture_size
+from soundini.scene.masks.files import read_mask_image
+from soundini.scene.masks.images import picture_size
 from soundini.web.errors import MissingError, TooLargeError, hiding_paths
 from soundini.web.exported import is_json, recipe_inside
 from soundini.web.limits import MIB, Limits

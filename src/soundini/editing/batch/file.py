@@ -11,11 +11,11 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from soundini.config.migration.records import migrate
+from soundini.config.parsing import with_curve
 from soundini.config.presets import parse_assignments, preset_names
 from soundini.config.recipe import Recipe
 from soundini.config.section import settings_from
-from soundini.config.short_names import OF_EDIT
-from soundini.config.written import with_curve
+from soundini.config.short_names import EDIT_OPTIONS
 from soundini.editing.batch.keys import RowSettings, SoundSettings, read_added_sound, read_keys
 from soundini.editing.batch.memo import memoize
 from soundini.editing.batch.place import Place, output_path
@@ -206,7 +206,7 @@ def _make_template(recipe_name: str, settings: RowSettings, place: Place) -> _Te
 
 def _take_invalid_strength(values: dict[str, Any]) -> Message | None:
     """Replace an invalid strength, and return the error. A row that was finished with such a strength must still be found."""
-    setting = OF_EDIT["strength"]
+    setting = EDIT_OPTIONS["strength"]
     try:
         with_options(Recipe(), {setting: values.get(setting, 0)})
     except ConfigError as error:

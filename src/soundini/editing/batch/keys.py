@@ -10,7 +10,7 @@ from pydantic import BeforeValidator, ConfigDict, Discriminator, Tag
 
 from soundini.base.settings_files import last_values, parse_json, parse_table, parse_yaml, read_text
 from soundini.config.section import Section, settings_from, suggest
-from soundini.config.short_names import OF_EDIT, OF_MASK
+from soundini.config.short_names import EDIT_OPTIONS, MASK_OPTIONS
 from soundini.editing.request.edit import MaskRequest
 from soundini.errors import ConfigError, Message
 
@@ -189,7 +189,9 @@ def _expand_short_keys(written: Mapping[str, Any], model: type[SoundSettings]) -
     """
     named = ((str(name), value) for name, value in written.items() if str(name)[:1] != "#")
     keys = last_values([(re.sub(r"[\s-]+", "_", name.strip().lower()), x) for name, x in named])
-    setting_of = {n: s for n, s in (OF_MASK | OF_EDIT).items() if n not in model.model_fields}
+    setting_of = {
+        n: s for n, s in (MASK_OPTIONS | EDIT_OPTIONS).items() if n not in model.model_fields
+    }
     allowed = [*model.model_fields, *_MASK_KEYS, *setting_of, "preset", "output"]
     if unknown := [name for name in keys if name not in allowed]:
         raise ConfigError(

@@ -18,7 +18,7 @@ from soundini.base.files import PartialFile, delete_own, home_folder, write_whol
 from soundini.editing.request.edit import EditRequest
 from soundini.editing.request.paths import find_named, resolve_named, sidecar_path, spelled_on_disk
 from soundini.errors import ConfigError, MediaError, Option, SoundiniError, message_of
-from soundini.media.picture_folders import is_own_picture
+from soundini.media.png_folders import is_unchanged_export
 
 _VERSIONS = ".marks"
 """Folder in a mirror that records the remote version of every file that was fetched."""
@@ -250,7 +250,7 @@ class RemotePlace(Place):
     def _delete_stale(self, folder: Path, current: set[Path]) -> None:
         for path in set(folder.rglob("*")) - current:
             is_complete = path.is_file() and not path.name.startswith(".")  # not being fetched
-            if is_complete and (self._fetched_version(path) or is_own_picture(path)):
+            if is_complete and (self._fetched_version(path) or is_unchanged_export(path)):
                 delete_own(path, re.escape(path.name))
 
     def upload(self, *paths: Path) -> None:

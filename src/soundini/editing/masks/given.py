@@ -20,8 +20,8 @@ from soundini.errors import MaskError, Message, Option
 from soundini.events import MaskMade
 from soundini.scene.footage import FootageReader
 from soundini.scene.masks.clip import ClipToMask
-from soundini.scene.masks.masks import Masks, listed
-from soundini.scene.masks.shapes import ShapeKind, box_doubts, shape_mask
+from soundini.scene.masks.files import Masks, listed
+from soundini.scene.masks.shapes import ShapeKind, box_notes, shape_mask
 from soundini.scene.tracking import FLOW_SIDE, track_masks
 
 SMALL_SHAPE_PIXELS = 8
@@ -89,7 +89,7 @@ class GivenMasks:
     def of_shape(self, kind: ShapeKind, text: str) -> Making:
         """Draw a shape, and add a note if it is very small or may be misread."""
         mask = shape_mask(kind, text, self.clip.given_size)
-        self.notes.extend(box_doubts(text, self.clip.given_size) if kind == "box" else ())
+        self.notes.extend(box_notes(text, self.clip.given_size) if kind == "box" else ())
         covered = bounds(mask)
         if covered is not None and min(covered.width, covered.height) < SMALL_SHAPE_PIXELS:
             self.notes.append(

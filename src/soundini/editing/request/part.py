@@ -5,10 +5,10 @@ from itertools import takewhile
 from pathlib import Path
 
 from soundini.base.settings_files import parse_seconds
-from soundini.config.written import parse_moment
+from soundini.config.parsing import parse_moment
 from soundini.editing.request.edit import EditRequest
 from soundini.errors import ConfigError, Option
-from soundini.media.picture_folders import check_folder, keep_pictures
+from soundini.media.png_folders import check_folder, check_no_images_lost
 from soundini.media.video import Video
 
 QUICK_FRAMES = 900
@@ -61,7 +61,7 @@ def keep_earlier_layer(request: EditRequest, open_source: Callable[[EditRequest]
         check_folder(request.layer, request.inputs)
         with open_source(request) as video:
             part = part_frames(video, request.start, request.end)
-            keep_pictures(request.layer, video, part, are_masks=False)
+            check_no_images_lost(request.layer, video, part, are_masks=False)
 
 
 def _bound(reader: Video, text: str, name: str) -> int:

@@ -4,8 +4,8 @@ from contextlib import suppress
 from fractions import Fraction
 from pathlib import Path
 
+from soundini.config.parsing import parse_envelope
 from soundini.config.recipe import Recipe
-from soundini.config.written import parse_envelope
 from soundini.editing.request.edit import NO_SOUND, SELF, EditRequest
 from soundini.errors import MediaError, Message, Option
 from soundini.media.file_cache import once_per_file

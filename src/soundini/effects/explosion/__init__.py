@@ -34,7 +34,7 @@ from soundini.kit import (
     recolor,
 )
 from soundini.kit.amounts import peak_amount
-from soundini.kit.exposure import bloom, lit_by
+from soundini.kit.exposure import bloom, relighting_gain
 from soundini.kit.flames import FIRE_COLOR
 from soundini.kit.particles import draw_trails
 from soundini.scene.parts import FOREGROUND, LIVING
@@ -54,7 +54,7 @@ BLOOM_GAIN = 0.65
 CLOUD_HEIGHT = 1.4  # relative to the burst's size
 CLOUD_WIDTH = 1.8
 LIFE_SECONDS = 20.0  # after which nothing is left
-OUTLASTS = 0.8  # seconds in which a cloud thins out after the next burst
+CLOUD_OVERLAP_SECONDS = 0.8  # seconds in which a cloud thins out after the next burst
 DEBRIS_COUNTS = (40, 260)  # at the smallest and at the full amount
 
 GRAVITY = 0.9  # on debris, in sizes of the burst per second squared
@@ -138,7 +138,7 @@ def explosion(scene: Scene[ExplosionSettings], canvas: Canvas) -> None:
 
 def _draw_previous_burst(scene: Scene[ExplosionSettings], canvas: Canvas) -> None:
     """Let the cloud and the dust of the previous burst keep rising, and thin out behind the new one."""
-    opacity = 1 - float(smoothstep(scene.moment.age, 0, OUTLASTS))
+    opacity = 1 - float(smoothstep(scene.moment.age, 0, CLOUD_OVERLAP_SECONDS))
     for moment in scene.moment.earlier[-1:]:
         if opacity and moment.amounts and moment.amounts[1] and moment.age < LIFE_SECONDS:
             earlier = replace(scene, moment=moment, amount=moment.amounts[1])
@@ -165,7 +165,7 @@ def _relight(
     light = light * (0.6 + 0.9 * ground - 0.6 * scene.coarse_parts("sky")) * (0.5 + 0.5 * visible)
     # The burst's light counts for more where there was little light.
     light /= 0.3 + 1.8 * blur(grey(small), 3) ** 2
-    factor = lit_by(small, tint(LIGHT_GAIN * light, color**1.9))
+    factor = relighting_gain(small, tint(LIGHT_GAIN * light, color**1.9))
     kept = (1 - scene.amount**0.5 * shadow) * (1 - backlit)
     return cv2.multiply(scene.picture, scene.enlarged(scale(factor, kept)))
 

@@ -11,7 +11,7 @@ from soundini.base.pixels import blur, grey, scale, smoothstep, tint
 from soundini.effects.fire.placing import ellipses_at_feet, is_on_people, is_on_vehicle
 from soundini.kit import Canvas, Scene, recolor
 from soundini.kit.billow_texture import BILLOW_TILE, take_billows
-from soundini.kit.exposure import bloom, lit_by
+from soundini.kit.exposure import bloom, relighting_gain
 from soundini.kit.flames import FIRE_COLOR, Flames
 from soundini.scene.parts import FOREGROUND, LIVING
 
@@ -52,7 +52,9 @@ def draw_light_and_smoke(scene: Scene, canvas: Canvas, flames: Flames, glow: np.
     light = LIGHT_GAIN * flicker * _incident_light(scene, flames, near, far) * (1.25 - grey(small))
     scorched = smoothstep(near, 0.05, 0.3) * (1 - scene.coarse_parts("sky", *LIVING))
 
-    gain = scale(lit_by(small, tint(light, color)), 1 - SCORCH_DARKENING * region * scorched)
+    gain = scale(
+        relighting_gain(small, tint(light, color)), 1 - SCORCH_DARKENING * region * scorched
+    )
     # The halo lies over people too, so that the light wraps around them.
     halo = BLOOM_GAIN * region * bloom(glow * (1 - living))
     halo += REFLECTION_GAIN * _reflection_in_water(scene, flames, glow)

@@ -21,7 +21,7 @@ from soundini.effects.quake.debris import (
 from soundini.kit import Canvas, Factor, Particles, Scene, Settings, effect
 from soundini.kit.amounts import fast_rising_amount, weather_amount
 from soundini.kit.fragments import ambient_light
-from soundini.kit.water import HAS_GROUND
+from soundini.kit.water import MIN_GROUND_COVERAGE
 
 DUST_COLOR = (0.78, 0.72, 0.64)
 MAX_DUST_OPACITY = 0.85
@@ -60,7 +60,7 @@ def quake(scene: Scene[QuakeSettings], canvas: Canvas) -> None:
     settings = scene.settings
     layout = scene.layout
     indoors = 1 - float(smoothstep(layout.sky, *OPEN_AIR_RANGE))
-    on_ground = layout.ground - layout.water > HAS_GROUND
+    on_ground = layout.ground - layout.water > MIN_GROUND_COVERAGE
     opening = fast_rising_amount(scene.amount)
     if settings.cracks and on_ground:
         canvas.picture = crack_ground(canvas.picture, scene, opening, settings.cracks)

@@ -48,7 +48,7 @@ from soundini.kit import (
 from soundini.kit.amounts import peak_amount, weather_amount
 from soundini.kit.ground import vanishing_shift
 from soundini.kit.lamps import surface_facing
-from soundini.kit.light import SMALL_SKY
+from soundini.kit.open_sky import MIN_SKY_COVERAGE
 
 RAIN_COLOR = (0.84, 0.93, 1.10)
 DROPS = (
@@ -216,7 +216,7 @@ def _draw_sky(scene: Scene, canvas: Canvas, sun: float) -> np.ndarray:
     """Draw clouds, which become the canvas's sky. Return a small field of how much of a flash shines through them."""
     sites = scene.sites or {}  # a stored job may have none
     skyline = scene.size[0] * sites.get("skyline", scene.layout.horizon) + scene.moment.camera[1]
-    if scene.layout.sky < SMALL_SKY:
+    if scene.layout.sky < MIN_SKY_COVERAGE:
         # The bright horizon then shows behind a portrait, and not across the walls of a street.
         skyline = scene.size[0] * PORTRAIT_CLOUD_BASE
         canvas.sky = np.maximum(canvas.sky, _low_clouds(scene, sites.get("portrait", 0.0)))
@@ -271,4 +271,4 @@ def _bolt_matte(scene: Scene, sky: np.ndarray, target: complex) -> np.ndarray:
     behind = sky * scene.matte
     if scene.has_region and float(behind[::8, ::8].mean()) < 0.01:
         return scene.matte * (1 - scene.layers.front)
-    return behind if scene.has_region or scene.layout.sky >= SMALL_SKY else scene.behind(0)
+    return behind if scene.has_region or scene.layout.sky >= MIN_SKY_COVERAGE else scene.behind(0)

@@ -12,7 +12,7 @@ from soundini.base.pixels import blur, box_above
 from soundini.base.seeds import Draws
 from soundini.kit import Scene
 from soundini.kit.exposure import bloom
-from soundini.kit.light import CANDIDATE_COLUMNS
+from soundini.kit.open_sky import CANDIDATE_COLUMNS
 from soundini.kit.strokes import draw_lines
 
 CHANNEL_WIDTH = 1.9  # units, of the main channel

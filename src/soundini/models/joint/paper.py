@@ -61,7 +61,7 @@ class ClipTowers(nn.Module):
                 "ViT-B-32.pt or ViT-B-16.pt",
                 why=error,
             ) from None
-        import_open_clip()  # fails now rather than at the first text
+        find_clip_tokenizer()  # fails now rather than at the first text
         self._file, self._hash = file, file and weights_hash(file)
         self.dim, self.image_size = self._config.dim, self._config.image_size
         self.register_buffer("mean", torch.tensor(_PIXEL_MEAN).view(1, 3, 1, 1), persistent=False)
@@ -148,7 +148,7 @@ class ClipTowers(nn.Module):
         return network.eval().requires_grad_(False).to(self.mean)
 
 
-def import_open_clip() -> Path:
+def find_clip_tokenizer() -> Path:
     """Return the source file of open_clip's tokenizer, which is all that we need of that optional package."""
     spec = find_spec("open_clip")
     if spec is None or spec.origin is None:
@@ -161,7 +161,7 @@ def import_open_clip() -> Path:
 @cache
 def _tokenizer() -> Callable[[list[str]], Tensor]:
     """Load the tokenizer from its file, because importing its package takes seconds."""
-    spec = spec_from_file_location("clip_tokenizer", import_open_clip())
+    spec = spec_from_file_location("clip_tokenizer", find_clip_tokenizer())
     assert spec is not None
     assert spec.loader is not None
     spec.loader.exec_module(module := module_from_spec(spec))

@@ -11,7 +11,7 @@ import numpy as np
 from soundini.base.pixels import add_scaled, blend, blur, lerp, scale, screen, smoothstep, tint
 from soundini.base.seeds import stable_seed
 from soundini.kit.layout import Spot
-from soundini.rendering.compositing.elements import add_flash, add_sparks, flame_size, reshaping
+from soundini.rendering.compositing.elements import add_flash, add_sparks, flame_size, flame_warp
 from soundini.rendering.compositing.fronts import risen
 from soundini.rendering.compositing.layers import blur_widely, lay_over
 from soundini.rendering.compositing.place import Place
@@ -101,7 +101,7 @@ def _lay_row(
             height *= 0.3 + 0.7 * float(smoothstep(distance, _CLEARING, 2.5 * _CLEARING))
         foot = row + height * rng.uniform(0.02, 0.06)
         width = (-1) ** number * _FLAME_ASPECT * size * rng.uniform(1, 1.3)
-        bend = reshaping(at, 1 + int(rng.integers(50)))
+        bend = flame_warp(at, 1 + int(rng.integers(50)))
         lay_over(layer, flames, Spot(foot, column, height, width), bend)
 
 

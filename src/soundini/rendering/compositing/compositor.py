@@ -21,7 +21,7 @@ from soundini.rendering.compositing.stream import Frame, Stream
 from soundini.rendering.cues.sheet import Cues
 from soundini.scene.footage import Seen
 from soundini.scene.stage import FAINTEST, Stage
-from soundini.scene.stock import Stock
+from soundini.scene.stock import CameraLook
 
 _MOVED_DETAIL = 1.5  # change of fine detail, in grey levels, from which a pixel counts as moved
 _LIGHT_SIDE = 128  # longer side in pixels at which an edit's change of light is measured
@@ -106,8 +106,8 @@ class Compositor:
         return stage.framed(edited, below.frame)
 
     @cached_property
-    def _stock(self) -> Stock | None:
-        return None if self.filmed is None else Stock.of(self.filmed)
+    def _stock(self) -> CameraLook | None:
+        return None if self.filmed is None else CameraLook.of(self.filmed)
 
     def _matched_to_footage(self, layer: EditLayer) -> np.ndarray:
         if self._stock is None:

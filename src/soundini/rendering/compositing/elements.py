@@ -20,13 +20,13 @@ from soundini.effects.fire.fuel import FireSite
 from soundini.kit.layout import Spot
 from soundini.kit.scene import Moment
 from soundini.rendering.compositing.layers import Bend, CuedFrame, lay_over
-from soundini.rendering.compositing.sites import (
+from soundini.rendering.compositing.sprites import Sprite, Sprites
+from soundini.rendering.compositing.tracking import (
     char_ground,
     cloud_opacity,
     track_explosions,
     track_fires,
 )
-from soundini.rendering.compositing.sprites import Sprite, Sprites
 from soundini.rendering.placement.sites import Site
 from soundini.scene.stock import defocus_of
 
@@ -100,7 +100,7 @@ class Flames:
         extent = _shrunk_to_amount(self.extent(at, sprite), sprite, at, is_wall=self.is_wall)
         explodes = self._explosion_share(at)
         picture = picture[:, :: -1 if sprite.number % 2 else 1].copy()
-        bend = _cloud_warp(at, at.age, explodes) if explodes else reshaping(at, sprite.number)
+        bend = _cloud_warp(at, at.age, explodes) if explodes else flame_warp(at, sprite.number)
         lay_over(layer, picture, extent, bend)
         if not explodes:
             add_sparks(layer, at, extent, sprite.number)
@@ -183,7 +183,7 @@ def _cloud_warp(at: CuedFrame, age: float, amount: float = 1.0) -> Bend:
     return bend
 
 
-def reshaping(at: CuedFrame, number: int) -> Bend | None:
+def flame_warp(at: CuedFrame, number: int) -> Bend | None:
     """Return a warp that gives fire ``number`` its own outline, since all show one image. Fire 0 is not warped."""
     if not number:
         return None

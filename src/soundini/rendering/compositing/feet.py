@@ -10,7 +10,7 @@ import cv2
 import numpy as np
 
 from soundini.kit.scene import Scene
-from soundini.kit.water import WADE, submerged
+from soundini.kit.water import MAX_WADING_FRACTION, submerged
 from soundini.rendering.compositing.placed_frame import PlacedFrame
 
 _WALL_DEPTH = 0.008
@@ -92,7 +92,9 @@ class Waders:
             for each in (people.bottom, people.bottom - people.top)
         )
         own_rows = np.arange(len(depth), dtype=np.float32)[:, None]
-        ground_rows = first + np.minimum(_ground_rows(scene, depth), own_rows + WADE * heights)
+        ground_rows = first + np.minimum(
+            _ground_rows(scene, depth), own_rows + MAX_WADING_FRACTION * heights
+        )
         sunk = cv2.resize((ground_rows - soles).clip(0, 1) * (soles > 0), front.shape[::-1])
         return cv2.max(cv2.min(scene.matte[rows], 1 - front), self.reach[rows] * sunk)
 

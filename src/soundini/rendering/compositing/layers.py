@@ -10,14 +10,14 @@ import cv2
 import numpy as np
 
 from soundini.base.pixels import add_scaled, blur, scale, screen
-from soundini.kit.exposure import bloom, lit_by
+from soundini.kit.exposure import bloom, relighting_gain
 from soundini.kit.layout import Spot
 from soundini.kit.scene import Scene
 from soundini.rendering.compositing.placed_frame import PlacedFrame
 from soundini.sound.track.push import Push
 
-GAMMA = 1.25  # exponent that gives flames back the contrast which sampling takes
-BOLT_DECAY = 0.07  # seconds in which a bolt falls to a third
+FLAME_GAMMA = 1.25  # exponent that gives flames back the contrast which sampling takes
+BOLT_DECAY_SECONDS = 0.07  # seconds in which a bolt falls to a third
 _LIGHT_GAIN = 9.0  # firelight on what is near, in multiples of the scene's own light
 _BLOOM_STRENGTH = 0.5
 _BACKLIT_SHARE = 0.12  # of the firelight on a figure in front, whose lit side is not seen
@@ -92,7 +92,7 @@ def add_layer(
     facing = (1 - scene.coarse_parts("sky").clip(0, 1)) * (1 - (1 - _BACKLIT_SHARE) * front)
     light = _LIGHT_GAIN * scale(around, facing)
     soot = _SOOT * np.tanh(3 * blur(glow.max(2), 0.09 * len(glow)))
-    factors = scale(lit_by(scene.coarse(image), light), 1 - soot * (1 - front))
+    factors = scale(relighting_gain(scene.coarse(image), light), 1 - soot * (1 - front))
     image = image * scene.enlarged(factors)
     image = add_scaled(scale(colours, 1 - occlusion), image, 1 - layer[..., 3] * (1 - occlusion))
     image = image.clip(0, 1)

@@ -34,7 +34,7 @@ from soundini.rendering.placement.staging import Staging
 from soundini.rendering.placement.vantage import Stance, Vantage
 from soundini.scene.ground import GROUND
 from soundini.scene.subject import (
-    own_colours,
+    foreground_colours,
     refine_edge,
     subject_alpha,
     things_alpha,
@@ -189,7 +189,7 @@ class Place:
     ) -> np.ndarray:
         """Return the subject's colours within a box of the scene, in the light of the plate and of any flames."""
         scene, is_world = self.at.scene, self.staging.is_world
-        subject = own_colours(scene.picture[box], alpha[box])
+        subject = foreground_colours(scene.picture[box], alpha[box])
         subject = cv2.transform(subject, np.diag(gain)).clip(0, 1)
         if is_world:
             subject = _without_sunlight(subject, gain)

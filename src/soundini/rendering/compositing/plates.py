@@ -15,7 +15,12 @@ from soundini.rendering.compositing.layers import CuedFrame, blur_widely
 from soundini.rendering.compositing.place import Place
 from soundini.rendering.compositing.standing import dry_alpha, reflections_of
 from soundini.rendering.compositing.stream import Frame
-from soundini.rendering.compositing.surface import CALM, SKY_BRIGHTNESS, Tiling, darken_storm
+from soundini.rendering.compositing.surface import (
+    ROUGHENING_LEVELS,
+    SKY_BRIGHTNESS,
+    Tiling,
+    darken_storm,
+)
 from soundini.rendering.compositing.tiles import Projection
 from soundini.rendering.placement.staging import Staging
 from soundini.scene.parts import LIVING
@@ -139,7 +144,7 @@ def _on_land(place: Place, plate: np.ndarray, depth: float) -> tuple[np.ndarray,
 
 def _in_water(place: Place, plate: np.ndarray, tiling: Tiling) -> tuple[np.ndarray, np.ndarray]:
     """Add the subject's reflection, shadow and foam to a plate of water."""
-    roughness, waves = float(smoothstep(tiling.level, *CALM)), _relief(grey(plate))
+    roughness, waves = float(smoothstep(tiling.level, *ROUGHENING_LEVELS)), _relief(grey(plate))
     depth = float(lerp(*_DEPTH_IN_WATER, roughness)) if floods(tiling.look) else _DEPTH_ON_FLAT
     sunk = _sunk_alpha(place, depth * (1 + 0.3 * cv2.blur(waves, (9, 9))))
     if not place.standing:

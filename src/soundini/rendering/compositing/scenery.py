@@ -11,7 +11,7 @@ import cv2
 import numpy as np
 
 from soundini.base.pixels import blend, blur, lerp, smoothstep
-from soundini.rendering.compositing.sets import Land, Landscape, land_of
+from soundini.rendering.compositing.landscape import Land, Landscape, land_of
 from soundini.rendering.placement.vantage import Vantage
 from soundini.sound.hearing.table import Look
 

@@ -12,7 +12,7 @@ import cv2
 import numpy as np
 
 from soundini.base.pixels import add_scaled, blur, scale, smoothstep
-from soundini.effects.explosion import OUTLASTS
+from soundini.effects.explosion import CLOUD_OVERLAP_SECONDS
 from soundini.kit.layout import Spot
 from soundini.rendering.compositing.layers import CuedFrame, add_layer
 from soundini.rendering.compositing.placed_frame import PlacedFrame
@@ -75,7 +75,7 @@ class Sprites:
                 site = at.placement.carry(site, self.frame, at.number)
             return replace(each, site=site, age=each.age + seconds, opacity=each.opacity - fade)
 
-        fade = seconds / OUTLASTS
+        fade = seconds / CLOUD_OVERLAP_SECONDS
         fading = [older(each, fade) for each in self.fading if each.opacity > fade]
         active = [older(each, 0) for each in self.active]
         return replace(self, frame=at.number, active=active, fading=fading)

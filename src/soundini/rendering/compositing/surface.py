@@ -27,7 +27,7 @@ from soundini.base.pixels import (
     tint,
 )
 from soundini.base.resize import shrink
-from soundini.kit.mirror import SPACING, mirror_image, seen_in_waves
+from soundini.kit.mirror import SPACING, mirror_image, sample_reflection
 from soundini.kit.scene import Scene
 from soundini.kit.subject import has_subject, light_subject
 from soundini.kit.water import Basin, daylight, pour, sunlight
@@ -53,7 +53,7 @@ _SPILL_STRENGTH = 0.73  # how much that light changes the surroundings, 0 to 1
 _SPILL_GAIN_RANGE = (0.4, 1.5)
 
 # Water
-CALM = (0.33, 0.88)  # levels of the sound between which calm water turns rough
+ROUGHENING_LEVELS = (0.33, 0.88)  # levels of the sound between which calm water turns rough
 _WATER_DEPTH = (0.055, 0.075)  # calm and rough, at the lowest row, in frame heights
 _WATER_GLOSS = (0.42, 0.2)  # strength of the reflections, calm and rough
 _WET_WALL_DARKENING = 0.2  # just above water that rises through a room
@@ -305,7 +305,7 @@ def _render_water(
 ) -> Frame:
     """Composite deep water, in which figures wade. All fields here begin at the first row that the water reaches."""
     scene = at.scene
-    near, roughness = _nearness(plane, at), float(smoothstep(tiling.level, *CALM))
+    near, roughness = _nearness(plane, at), float(smoothstep(tiling.level, *ROUGHENING_LEVELS))
     perspective = near**0.6 if tiling.foams else near
     mean_depth = perspective * lerp(*_WATER_DEPTH, roughness) * (1 + 0.6 * rises)
     feet = Waders(scene) if rises else Feet.of(at, 1.25 * mean_depth)
@@ -416,7 +416,7 @@ def _add_reflection(
     waves = near * (waves - cv2.blur(waves, (1, round(20 * scene.unit) | 1)))
     first = (basin.first + dry_rows) / scene.size[0]
     # Rounding takes black below 0, and the foam would spread that NaN to a block.
-    mirrored = seen_in_waves(np.sqrt(image.clip(0)), first, 0.5 * waves, 0.25 * waves)
+    mirrored = sample_reflection(np.sqrt(image.clip(0)), first, 0.5 * waves, 0.25 * waves)
     mean = float(np.average(light[::4, ::4], weights=cover[dry_rows::4, ::4] + 1e-6))
     without_foam = smoothstep(light - mean, 0.35, 0.1)
     gloss = lerp(*_WATER_GLOSS, roughness) * (1.25 - 0.5 * near) * without_foam

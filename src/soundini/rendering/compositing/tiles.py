@@ -16,7 +16,7 @@ from soundini.base.dnn import sigmoid
 from soundini.base.pixels import blend, blur, grey, lerp, patches, read, scale, smoothstep
 from soundini.sound.hearing.looks import Flowing
 
-NEAREST_TO_HORIZON = 0.15
+MIN_PLANE_SCALE = 0.15
 """Smallest scale of a plane, relative to its largest; tiles shrink no more."""
 _SEAM_WIDTH = 0.125  # share of an image's side over which its opposite edges are joined
 _EVENING_OUT = 0.75  # share of its broadest changes that a tile loses; they would show the repeats
@@ -184,7 +184,7 @@ def _texture_coordinates(
     )
     x, y = np.meshgrid(columns, rows)
     *projected, depth = np.tensordot(homography, [x, y, np.ones_like(x)], 1)
-    fixed = projected / np.maximum(depth, NEAREST_TO_HORIZON * np.abs(depth).max())
+    fixed = projected / np.maximum(depth, MIN_PLANE_SCALE * np.abs(depth).max())
     uv = fixed - np.reshape(flowing.travel, (2, 1, 1))
     uv += ripples_of(fixed, flowing)
     patch = sum(_wave(uv, *wave, 0) for wave in _PATCH_WAVES)

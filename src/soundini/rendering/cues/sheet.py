@@ -18,8 +18,8 @@ from soundini.kit.effect import Effect
 from soundini.kit.layout import ShotLayout
 from soundini.rendering.cues.music import music_along
 from soundini.rendering.placement.placement import Placements
-from soundini.scene.footage import Slate
-from soundini.scene.picture import TONES
+from soundini.scene.footage import FrameInfo
+from soundini.scene.postproduction import TONES
 from soundini.scene.shot import ShotFootage
 from soundini.scene.stage import Stage
 from soundini.sound.hearing.triggers import Trigger
@@ -111,11 +111,11 @@ class Cues:
     def stage(self, row: int) -> Stage:
         return Stage.of(self.stages[row])
 
-    def slates(self, is_wanted: Sequence[bool]) -> list[Slate]:
+    def slates(self, is_wanted: Sequence[bool]) -> list[FrameInfo]:
         """Describe each frame for :func:`soundini.scene.footage.seen_along`."""
         rows = zip(self.frames.tolist(), self.shots.tolist(), self.hidden.tolist(), strict=True)
         return [
-            Slate(frame, shot, self.stage(row), is_hidden, is_wanted[row])
+            FrameInfo(frame, shot, self.stage(row), is_hidden, is_wanted[row])
             for row, (frame, shot, is_hidden) in enumerate(rows)
         ]
 

@@ -17,7 +17,7 @@ from soundini.scene.layers import SQUARE
 from soundini.scene.masks.kept import KeptMatte
 from soundini.scene.overlay import Overlay
 from soundini.scene.parts import FOREGROUND, total_share
-from soundini.scene.picture import OVERLAY
+from soundini.scene.postproduction import OVERLAY
 from soundini.scene.shot import ShotFootage
 
 _WORKING_SIDE = 320  # longer side in pixels at which mattes are compared

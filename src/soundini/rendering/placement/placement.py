@@ -18,7 +18,7 @@ from soundini.config.pointing import Point, parse_place
 from soundini.config.recipe import Recipe
 from soundini.kit.effect import Effect
 from soundini.kit.layout import ShotLayout
-from soundini.kit.water import HAS_GROUND
+from soundini.kit.water import MIN_GROUND_COVERAGE
 from soundini.rendering.placement.bands import band_of
 from soundini.rendering.placement.kept import KeptInShot
 from soundini.rendering.placement.plane import (
@@ -47,7 +47,7 @@ from soundini.scene.framing import Framing
 from soundini.scene.layers import bystanders
 from soundini.scene.masks.parts import BACKGROUND, has_alpha, names_in
 from soundini.scene.parts import FOREGROUND, LIVING, PARTS, total_share
-from soundini.scene.picture import find_backdrop
+from soundini.scene.postproduction import find_backdrop
 from soundini.scene.shot import ShotFootage
 from soundini.scene.stock import motion_blur
 from soundini.sound.hearing.looks import blazes
@@ -215,7 +215,9 @@ class Placement:
             return staging
         layout = self._survey.shot.layout
         filmed = layout.horizon + float(np.median(self.shot.moved[:, 1]))
-        horizon = self.stance.horizon(staging.part, filmed if layout.ground > HAS_GROUND else None)
+        horizon = self.stance.horizon(
+            staging.part, filmed if layout.ground > MIN_GROUND_COVERAGE else None
+        )
         return replace(staging, horizon=horizon)
 
     @cached_property

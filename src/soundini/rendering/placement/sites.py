@@ -13,10 +13,10 @@ from soundini.base.resize import fit_within
 from soundini.kit.layout import Spot
 from soundini.scene.figures import pieces
 from soundini.scene.parts import FOREGROUND
-from soundini.scene.picture import Edges
+from soundini.scene.postproduction import Edges
 from soundini.scene.shot import ShotFootage
 
-SMALLEST_PIECE = 0.015  # share of a region below which a connected piece gets no site
+MIN_PIECE_SHARE = 0.015  # share of a region below which a connected piece gets no site
 _NARROWEST_PART = 0.08  # the same for a part of a piece
 _WORKING_SIDE = 160  # longer side in pixels at which a region is split into pieces
 _MAX_SITES = 8
@@ -88,7 +88,7 @@ def find_pieces(mask: np.ndarray, occluders: tuple[str, ...]) -> list[Site]:
         return []
     solid = small > 0.25 * small.max()
     parts = []
-    for piece in pieces(solid, SMALLEST_PIECE):
+    for piece in pieces(solid, MIN_PIECE_SHARE):
         _, top, _, high = cv2.boundingRect(piece.view(np.uint8))
         lower_columns = piece[top + high // 2 :].max(0)[None]
         parts += [piece & columns for columns in pieces(lower_columns, _NARROWEST_PART)]

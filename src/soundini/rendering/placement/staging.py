@@ -13,8 +13,8 @@ import numpy as np
 
 from soundini.base.boxes import Box
 from soundini.config.recipe import Recipe
-from soundini.kit.light import SMALL_SKY
-from soundini.kit.water import HAS_GROUND
+from soundini.kit.open_sky import MIN_SKY_COVERAGE
+from soundini.kit.water import MIN_GROUND_COVERAGE
 from soundini.scene.framing import Framing
 from soundini.scene.ground import GROUND
 from soundini.scene.masks.parts import BACKGROUND, names_in
@@ -120,7 +120,7 @@ def stage(framing: Framing, look: Look, recipe: Recipe, region: str = "") -> Sta
     if part == "sky" and may_replace and plain.is_tabletop:
         return replace(plain, mode="place", part=part)
     # Half a sunset over a house would look like a double exposure. But without a floor, figures would float in a whole one.
-    fades_out = framing.share(*GROUND) > HAS_GROUND if part else region == BACKGROUND
+    fades_out = framing.share(*GROUND) > MIN_GROUND_COVERAGE if part else region == BACKGROUND
     if may_replace and look.treatment == "soft" and fades_out:
         return replace(plain, mode="backdrop", part=part)
     return replace(plain, mode="overhead", part=part) if part else plain
@@ -167,8 +167,8 @@ def _choose_region(framing: Framing, look: Look) -> str:
 def _needed_share(framing: Framing, parts: Sequence[str]) -> float:
     """Return the share of the frame that some parts must fill to carry a picture."""
     if "sky" in parts:
-        return SMALL_SKY
-    return HAS_GROUND if framing.kind == "tabletop" and "ground" in parts else ROOM
+        return MIN_SKY_COVERAGE
+    return MIN_GROUND_COVERAGE if framing.kind == "tabletop" and "ground" in parts else ROOM
 
 
 def _hangs_in_front(look: Look) -> bool:

@@ -19,7 +19,7 @@ from soundini.base.resize import shrink
 from soundini.kit.effect import Effect
 from soundini.kit.ground import FOCAL_LENGTH, UNSEEN_GROUND, vanishing_row, vanishing_shift
 from soundini.kit.layout import Shot, ShotLayout, View
-from soundini.kit.water import HAS_GROUND, HAS_WATER
+from soundini.kit.water import MIN_GROUND_COVERAGE, MIN_WATER_COVERAGE
 from soundini.rendering.placement.sites import point_in_frame
 from soundini.scene.advance import Advance, find_advances
 from soundini.scene.footage import Footage
@@ -84,7 +84,7 @@ class Survey:
     def find_vanishing_rows(self) -> list[float] | None:
         """Return where the ground would vanish in each frame, as a share of its height, or None if no ground shows."""
         layout, level = self.shot.layout, self._footage
-        if layout.ground <= HAS_GROUND:
+        if layout.ground <= MIN_GROUND_COVERAGE:
             return None
         rows = (vanishing_row(layout.horizon + down) for down in level.moved[:, 1])
         return [point_in_frame(level, n, row, level.aspect / 2)[1] for n, row in enumerate(rows)]
@@ -148,13 +148,13 @@ def _follow_layout(shot: Shot, footage: ShotFootage) -> list[ShotLayout]:
     rises = (above * (zoom - 1)).clip(-_MAX_HORIZON_RISE, _MAX_HORIZON_RISE)
     tilts = moved[:, 1] - np.quantile(moved[:, 1], _LOW_TILT_QUANTILE)
     below = 1 - np.array([vanishing_row(row) for row in layout.horizon - rises + moved[:, 1]])
-    has_plane = layout.ground > HAS_GROUND or layout.water > HAS_WATER
+    has_plane = layout.ground > MIN_GROUND_COVERAGE or layout.water > MIN_WATER_COVERAGE
     reaches = np.median(below) / below if has_plane else np.ones(len(shot))
     layouts = [
         replace(layout, horizon=layout.horizon - rise, rise=rise, zoom=size, tilt=tilt, reach=reach)
         for rise, size, tilt, reach in np.column_stack([rises, zoom, tilts, reaches]).tolist()
     ]
-    if not has_plane or layout.water > HAS_WATER:
+    if not has_plane or layout.water > MIN_WATER_COVERAGE:
         return layouts
     drifts, travel = _straightened(_drifts(shot, footage, layouts), moved)
     return [

@@ -3,7 +3,7 @@
 import numpy as np
 
 from soundini.base.resize import shrink
-from soundini.kit.water import WADE
+from soundini.kit.water import MAX_WADING_FRACTION
 from soundini.scene.figures import pieces
 from soundini.scene.legs import find_dry_part
 from soundini.scene.mattes import Mattes
@@ -17,12 +17,12 @@ def find_waders(kept: np.ndarray) -> list[np.ndarray]:
     return [kept * x for x in pieces(kept > 0.02, _MIN_WADER_SHARE) if not x[-1].any()]
 
 
-def bare_feet(kept: np.ndarray, waders: list[np.ndarray], mattes: Mattes) -> np.ndarray:
+def without_wading_feet(kept: np.ndarray, waders: list[np.ndarray], mattes: Mattes) -> np.ndarray:
     """Return the alpha ``kept`` without the part of each wader that water may cover. The water decides how much it does."""
     rows = np.arange(len(kept), dtype=np.float32)[:, None]
     for alpha in waders:
         top, foot = np.flatnonzero(alpha.any(1))[[0, -1]]
-        level = foot - WADE * (foot - top)
+        level = foot - MAX_WADING_FRACTION * (foot - top)
         wet = alpha * np.clip((rows - level) / 3 + 1, 0, 1, dtype=np.float32)
         if _may_stoop(alpha, mattes):
             wet *= 1 - find_dry_part(alpha)

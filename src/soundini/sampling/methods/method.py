@@ -14,7 +14,7 @@ from torch import Tensor
 from soundini.config.recipe import Recipe
 from soundini.method.flow import FlowPairs
 from soundini.method.step import SamplingState, SamplingStep
-from soundini.method.terms import OwnTerm
+from soundini.method.terms import UserTerm
 from soundini.models.packs.pack import ModelPack
 from soundini.sampling.pipeline.finite import not_finite
 from soundini.sampling.pipeline.memory import BatchedPrior
@@ -34,7 +34,7 @@ class Loop:
     start: Start
     motion: FlowPairs | None
     seed: int
-    terms: Sequence[OwnTerm] = ()
+    terms: Sequence[UserTerm] = ()
     seam: Seam = Seam()  # noqa: RUF009 (it is frozen, and records nothing)
 
     def run(self, state: SamplingState | None = None) -> Iterator[SamplingStep]:

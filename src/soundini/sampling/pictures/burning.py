@@ -19,7 +19,7 @@ from soundini.rendering.compositing.layers import CuedFrame, lay_over
 from soundini.rendering.compositing.sprites import Element, Sprite, Sprites
 from soundini.rendering.drawing.draw import velocities_of
 from soundini.rendering.materials.body import Follower
-from soundini.rendering.placement.sites import SMALLEST_PIECE, Site
+from soundini.rendering.placement.sites import MIN_PIECE_SHARE, Site
 from soundini.sampling.pictures.fires import Crop, FireWindow
 from soundini.sampling.pipeline.heat import heat_of_plumes
 from soundini.scene.figures import lowest_row, pieces
@@ -148,7 +148,7 @@ def _bounding_corners(matte: np.ndarray) -> np.ndarray:
 
 def _outlying_pieces(matte: np.ndarray) -> list[np.ndarray]:
     """Return the small pieces of a matte that lie too far out to burn with the rest."""
-    box, found = _bounding_corners(matte), pieces(matte > 0.5 * matte.max(), SMALLEST_PIECE)[1:]
+    box, found = _bounding_corners(matte), pieces(matte > 0.5 * matte.max(), MIN_PIECE_SHARE)[1:]
     middle, reach = box.mean(0), 0.4 * np.ptp(box, axis=0)
     soft = (piece * matte for piece in found)
     return [x for x in soft if (abs(_bounding_corners(x).mean(0) - middle) > reach).any()]

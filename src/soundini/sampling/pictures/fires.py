@@ -21,10 +21,10 @@ from soundini.method.flow import FlowPairs
 from soundini.models.geometry import ramp, to_model
 from soundini.rendering.compositing.blaze import show_blaze
 from soundini.rendering.compositing.elements import FILLED, Cloud, Flames
-from soundini.rendering.compositing.layers import GAMMA, CuedFrame
-from soundini.rendering.compositing.sites import STAND_IN
+from soundini.rendering.compositing.layers import FLAME_GAMMA, CuedFrame
 from soundini.rendering.compositing.sprites import Element, Sprite, SpriteCompositor
 from soundini.rendering.compositing.stream import Frame
+from soundini.rendering.compositing.tracking import FALLBACK_SPRITE
 from soundini.sampling.pictures.places import Surroundings
 from soundini.sampling.pictures.window import PipelineWindow, SequenceCompositor, to_array
 from soundini.sampling.pipeline.flames import key_flames, shade_billows
@@ -128,7 +128,9 @@ class FireWindow(PipelineWindow):
         colours = self._extinguish(colours)
         daylight = ramp(start.source.mean((1, 2, 3), keepdim=True), -0.8, -0.2)
         smoke = daylight * ramp(ages, 0, 0.3) * ramp(colours[:, :1] - colours[:, 2:], 0.4, 0.1)
-        colours = (colours**GAMMA).lerp(_DAY_SMOKE_BLACK + _DAY_SMOKE_CONTRAST * colours, smoke)
+        colours = (colours**FLAME_GAMMA).lerp(
+            _DAY_SMOKE_BLACK + _DAY_SMOKE_CONTRAST * colours, smoke
+        )
         colours = colours.lerp(colours * shade_billows(start.heat), ramp(ages, 0, 0.5))
         return 2 * torch.cat([alpha * colours, alpha], 1) - 1
 
@@ -150,7 +152,7 @@ class FireWindow(PipelineWindow):
         crops = [fire.last_crop] if fire.last_crop else []
         for at in map(self.cue_frame, range(self.task.shared, len(self.task.frames))):
             fire.sprites.track(at)
-            sprite = fire.sprites.main_sprite(at) or STAND_IN
+            sprite = fire.sprites.main_sprite(at) or FALLBACK_SPRITE
             pixels = _cut_out(at.stage.inside(at.frame.source), fire.element.extent(at, sprite))
             box = Box(0, 0, pixels.shape[1], pixels.shape[0])
             fire.size = fire.size or self.size_of(box)

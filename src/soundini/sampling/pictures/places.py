@@ -18,19 +18,19 @@ from soundini.base.seeds import stable_seed
 from soundini.method.flow import FlowPairs
 from soundini.models.joint.phrases import embed_phrases
 from soundini.rendering.compositing.floor import Floor
+from soundini.rendering.compositing.landscape import Land, land_of
 from soundini.rendering.compositing.layers import CuedFrame
 from soundini.rendering.compositing.place import Place
 from soundini.rendering.compositing.plates import is_flooded
 from soundini.rendering.compositing.scenery import PHRASES, Scenery, extent_of
-from soundini.rendering.compositing.sets import Land, land_of
 from soundini.rendering.materials.ready import load_material
 from soundini.rendering.placement.placement import Placement
 from soundini.rendering.placement.staging import Staging
+from soundini.sampling.pictures.scene_sampler import SceneSampler
 from soundini.sampling.pictures.window import DraftRenderer, Drafts, to_tensor
 from soundini.sampling.pipeline.start import Start
 from soundini.sampling.pipeline.targets import as_targets
 from soundini.sampling.pipeline.timeline import Timeline
-from soundini.sampling.windows.scene_sampler import SceneSampler
 from soundini.sound.hearing.looks import Flowing, blazes
 from soundini.sound.hearing.table import MOTIONS, Look
 from soundini.sound.track.dynamics import Dynamics

@@ -12,7 +12,7 @@ import numpy as np
 from soundini.base.resize import shrink
 from soundini.base.runs import runs
 from soundini.config.recipe import Recipe
-from soundini.method.terms import OwnTerm
+from soundini.method.terms import UserTerm
 from soundini.models.joint.phrases import PhraseSpace
 from soundini.models.packs.pack import ModelPack
 from soundini.rendering.cues.sheet import Cues
@@ -20,13 +20,13 @@ from soundini.rendering.materials.body import outlines_thing
 from soundini.rendering.placement.placement import Placement, Placements
 from soundini.sampling.methods.dispatch import applied
 from soundini.sampling.pictures.sampler import PipelineSampler
+from soundini.sampling.pictures.scene_sampler import fades_by_size
 from soundini.sampling.pictures.stems import follow_stem, stem_targets
 from soundini.sampling.pipeline.config import PipelineConfig
 from soundini.sampling.pipeline.targets import as_targets, choose_looks, embed_moments, embed_track
 from soundini.sampling.pipeline.tunings import tunings_of
 from soundini.sampling.windows.plan import Kind
 from soundini.sampling.windows.sampler import Sampler
-from soundini.sampling.windows.scene_sampler import fades_by_size
 from soundini.scene.masks.parts import names_in
 from soundini.scene.parts import FOREGROUND, total_share
 from soundini.sound.hearing.looks import ShownLooks, blazes, stands, submerges, treatments_of
@@ -57,7 +57,7 @@ def plan_pipeline(
     write_cues: Callable[[Sequence[Trigger]], Cues],
     placements: Placements,
     driver: AlignedSound,
-    terms: tuple[OwnTerm, ...],
+    terms: tuple[UserTerm, ...],
 ) -> PipelineSampler:
     """Plan the sampler of a whole soundtrack. See :func:`~soundini.sampling.choice.plan_sampling` for the arguments."""
     # For an encoder that reads no words, they have already chosen the class of the track.
@@ -163,7 +163,7 @@ def _choose_kind(look: Look, placement: Placement, overlaid: bool) -> Kind:
     return "frame" if keeps_shapes or stands(look) else "surface"
 
 
-def _drop_treatments(shown: ShownLooks, recipe: Recipe, terms: Sequence[OwnTerm]) -> ShownLooks:
+def _drop_treatments(shown: ShownLooks, recipe: Recipe, terms: Sequence[UserTerm]) -> ShownLooks:
     """Give the plain treatment ``other`` to the looks whose own needs aids that are off, or a drawing that is not allowed."""
     unused = [] if recipe.sampling.aids else ["still", "soft", "drawn", "underwater"]
     unused += ["drawn"] if recipe.region.fill is False or terms else []

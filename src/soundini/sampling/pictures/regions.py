@@ -19,11 +19,11 @@ from soundini.method.flow import FlowPairs, estimate_pairs
 from soundini.models.flow.smoothing import region_motion
 from soundini.models.geometry import binary, extrapolate, mask_to_model, ramp, soften, to_model
 from soundini.rendering.compositing.fronts import COVERED, behind_front, cover_of, faded, risen
-from soundini.rendering.compositing.layers import BOLT_DECAY, CuedFrame
+from soundini.rendering.compositing.layers import BOLT_DECAY_SECONDS, CuedFrame
 from soundini.rendering.compositing.place import Place
 from soundini.rendering.compositing.plates import free_column, show_surface
 from soundini.rendering.compositing.stream import Frame, figures_of
-from soundini.rendering.compositing.surface import CALM, Tiling, begin_surface
+from soundini.rendering.compositing.surface import ROUGHENING_LEVELS, Tiling, begin_surface
 from soundini.rendering.compositing.tiles import Projection
 from soundini.rendering.placement.plane import FLOOR
 from soundini.rendering.placement.staging import Staging
@@ -130,7 +130,7 @@ class _SurfaceCompositor(SequenceCompositor):
 
     def begin(self, at: CuedFrame, row: int, image: Tensor) -> Callable[[], Frame]:
         # A storm is dark, except while a bolt lights it.
-        flash = self.is_storm * at.peak * math.exp(-at.age / BOLT_DECAY)
+        flash = self.is_storm * at.peak * math.exp(-at.age / BOLT_DECAY_SECONDS)
         level = at.held - _FLASH_LEVEL * flash if self.is_storm else at.level
         projection, cover = Projection.of(to_array(image), self.box), cover_of(at, self.look)
         if self.look.treatment in LASTING:  # a quiet sunrise is smaller, and no brighter
@@ -232,7 +232,7 @@ class SurfaceWindow(RegionWindow):
         if is_corrected:  # beside white foam, guidance leaves black troughs that look like rocks
             troughs = (broad - light - _TROUGH_DEPTH).clamp_min(0)
             frames = frames + _TROUGH_LIGHTENING * foam.sqrt() * troughs
-        roughness = ramp(per_frame(self.timeline.levels, frames), *CALM)
+        roughness = ramp(per_frame(self.timeline.levels, frames), *ROUGHENING_LEVELS)
         nearness = torch.linspace(_FAR_WAVE_CONTRAST, 1, light.shape[2]).to(light)[:, None]
         for band, gain, (quiet, loud) in (
             (waves - broad, nearness, _WAVE_CONTRAST),

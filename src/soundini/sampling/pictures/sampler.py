@@ -26,6 +26,7 @@ from soundini.sampling.pictures.fires import BurningWorldWindow, FireWindow
 from soundini.sampling.pictures.places import SceneryRenderer, Surroundings
 from soundini.sampling.pictures.prompts import with_prompts
 from soundini.sampling.pictures.regions import RegionWindow, SurfaceWindow
+from soundini.sampling.pictures.scene_sampler import SceneSampler
 from soundini.sampling.pictures.stems import needs_fewer_keyframes
 from soundini.sampling.pictures.swatches import StillWindow, SwatchRenderer
 from soundini.sampling.pictures.window import PipelineInputs, SceneRenderer
@@ -56,7 +57,6 @@ from soundini.sampling.windows.plan import (
     stride_at,
 )
 from soundini.sampling.windows.sampler import WindowTask
-from soundini.sampling.windows.scene_sampler import SceneSampler
 from soundini.sampling.windows.stored_sample import StoredSample
 from soundini.sound.hearing.looks import is_sky
 from soundini.sound.track.deciding import runs_of

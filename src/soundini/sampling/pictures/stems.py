@@ -12,7 +12,7 @@ from torch import Tensor
 
 from soundini.base.runs import runs
 from soundini.rendering.cues.sheet import Cues
-from soundini.sampling.windows.scene_sampler import SceneSampler
+from soundini.sampling.pictures.scene_sampler import SceneSampler
 from soundini.sound.hearing.looks import ShownLooks, treatments_of
 from soundini.sound.track.align import AlignedSound
 from soundini.sound.track.changes import QUICKEST

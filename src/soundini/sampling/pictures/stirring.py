@@ -13,7 +13,7 @@ from torch import Tensor
 
 from soundini.base.pixels import blur, grey, scale, smoothstep
 from soundini.rendering.compositing.billboards import Billboards
-from soundini.rendering.compositing.tiles import NEAREST_TO_HORIZON, ripples_of
+from soundini.rendering.compositing.tiles import MIN_PLANE_SCALE, ripples_of
 from soundini.sampling.pictures.window import to_array, to_tensor
 from soundini.sampling.pipeline.heat import noise_of
 from soundini.sound.hearing.looks import Flowing
@@ -60,7 +60,7 @@ def stir(
     grid = max(2, height // _CELL_PIXELS), max(2, width // _CELL_PIXELS)
     cells = plane @ np.diag([width / grid[1], height / grid[0], 1])
     *points, depth = np.tensordot(cells, [*np.indices(grid)[::-1], np.ones(grid)], 1)
-    depth = np.maximum(depth, NEAREST_TO_HORIZON * np.abs(depth).max())
+    depth = np.maximum(depth, MIN_PLANE_SCALE * np.abs(depth).max())
     # ``side`` is the number of pixels that a side of the swatch covers at each cell.
     points, side = points / depth, depth / np.hypot(*plane[:2, 0])
     clock, gain = speed * float(push.clock[0]), np.ones(grid)

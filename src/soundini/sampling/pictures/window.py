@@ -25,6 +25,7 @@ from soundini.rendering.compositing.fronts import behind_front
 from soundini.rendering.compositing.layers import CuedFrame
 from soundini.rendering.compositing.scenery import Scenery
 from soundini.rendering.compositing.stream import Frame, edit_in_threads
+from soundini.sampling.pictures.scene_sampler import SceneSampler, fades_by_size
 from soundini.sampling.pipeline.motion import add_own_motion
 from soundini.sampling.pipeline.seam import Seam
 from soundini.sampling.pipeline.start import Start
@@ -32,7 +33,6 @@ from soundini.sampling.pipeline.timeline import Timeline
 from soundini.sampling.windows.inbetween import frames_between, keyframe_pairs
 from soundini.sampling.windows.plan import Kind, PlanEntry
 from soundini.sampling.windows.sampler import Renderer, WindowTask
-from soundini.sampling.windows.scene_sampler import SceneSampler, fades_by_size
 from soundini.sampling.windows.store import FinishedWindow
 from soundini.sound.hearing.looks import is_sky
 

@@ -17,7 +17,7 @@ from PIL import Image
 
 from soundini.errors import ConfigError, MaskError, MediaError
 from soundini.media.sound import Sound, load_sound
-from soundini.scene.masks.pictures import of_image, of_rgb
+from soundini.scene.masks.images import of_image, of_rgb
 from soundini.scene.masks.values import Meaning, Picture
 
 if TYPE_CHECKING:

@@ -16,7 +16,7 @@ from soundini.method.context import Loss
 from soundini.method.flow import FlowPairs
 from soundini.method.loop import denoise
 from soundini.method.step import SamplingState, SamplingStep
-from soundini.method.terms import OwnTerm, make_terms
+from soundini.method.terms import UserTerm, make_terms
 from soundini.method.total_loss import SoundiniLoss
 from soundini.models.geometry import binary
 from soundini.models.perceptual import load_perceptual
@@ -75,7 +75,7 @@ class SoundiniPipeline(BasePipeline):
         lambda_directional: float | None = None,
         lambda_flow: float | None = None,
         lambda_background: float | None = None,
-        terms: Sequence[OwnTerm] = (),
+        terms: Sequence[UserTerm] = (),
         output_type: OutputType | None = None,
         callback_on_step_end: Callable[..., dict[str, Tensor] | None] | None = None,
     ) -> SoundiniPipelineOutput:
@@ -179,7 +179,7 @@ def denoise_stages(
     full_size: Start,
     motion: FlowPairs | None,
     seed: int,
-    terms: Sequence[OwnTerm],
+    terms: Sequence[UserTerm],
     seam: Seam,
     state: SamplingState | None = None,
 ) -> Iterator[SamplingStep]:

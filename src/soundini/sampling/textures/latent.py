@@ -21,7 +21,7 @@ from soundini.method.losses import DirectionalSoundGuidance, RangeGuidance, Soun
 from soundini.method.noise import frame_noise
 from soundini.method.prior import Prior
 from soundini.method.step import SamplingState, SamplingStep
-from soundini.method.terms import OwnTerm, WeightedTerm, WindowInputs, make_terms, weighted_sum
+from soundini.method.terms import UserTerm, WeightedTerm, WindowInputs, make_terms, weighted_sum
 from soundini.method.views import AugmentConfig, RegionEmbeddings
 from soundini.models.geometry import pooled
 from soundini.models.packs.pack import ModelPack
@@ -46,7 +46,7 @@ def sample_textures(
     pack: ModelPack,
     inputs: WindowInputs,
     recipe: Recipe,
-    user_terms: tuple[OwnTerm, ...] = (),
+    user_terms: tuple[UserTerm, ...] = (),
     state: SamplingState | None = None,
 ) -> Iterator[SamplingStep]:
     """Sample a texture for each frame's target.

@@ -17,7 +17,7 @@ from soundini.base.boxes import Box, edit_size
 from soundini.config.recipe import Recipe
 from soundini.method.flow import FlowPairs
 from soundini.method.step import SamplingState, SamplingStep
-from soundini.method.terms import OwnTerm, WindowInputs
+from soundini.method.terms import UserTerm, WindowInputs
 from soundini.models.geometry import mask_to_model, to_model
 from soundini.models.joint.looks import Looks
 from soundini.models.packs.pack import ModelPack
@@ -151,7 +151,7 @@ def plan_textures(
     cues: Cues,
     placements: Placements,
     driver: AlignedSound,
-    terms: tuple[OwnTerm, ...],
+    terms: tuple[UserTerm, ...],
 ) -> tuple[TextureSampler, Painting]:
     """Choose the materials of a sound, or of the words that replace it, and plan to sample and to paint them.
 

@@ -21,7 +21,7 @@ from soundini.base.memory import return_memory
 from soundini.config.recipe import Recipe
 from soundini.events import EditEvent, FitStepDone, StepDone
 from soundini.method.step import SamplingState, SamplingStep
-from soundini.method.terms import OwnTerm, WindowInputs
+from soundini.method.terms import UserTerm, WindowInputs
 from soundini.models.packs.pack import ModelPack
 from soundini.rendering.compositing.stream import Frame, Stream, take
 from soundini.rendering.cues.sheet import Cues
@@ -107,7 +107,7 @@ class Sampler(ABC):
     windows: Sequence[Window] = ()
     bounds: Sequence[Box | None] = ()
     stored_plan: Sequence[PlanEntry] = ()
-    terms: tuple[OwnTerm, ...] = ()
+    terms: tuple[UserTerm, ...] = ()
 
     @abstractmethod
     def split(self) -> list[Window]:

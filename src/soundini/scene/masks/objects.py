@@ -11,13 +11,13 @@ import numpy as np
 
 from soundini.base.generators import map_events
 from soundini.base.runs import runs
+from soundini.config.parsing import parse_moment
 from soundini.config.pointing import Point, parse_during
-from soundini.config.written import parse_moment
 from soundini.errors import MaskError, Message, Option, first_few, message_of
 from soundini.events import MaskMade
 from soundini.scene.footage import Footage, FootageReader
 from soundini.scene.masks.clip import NothingFoundError
-from soundini.scene.masks.shapes import box_doubts, read_numbers
+from soundini.scene.masks.shapes import box_notes, read_numbers
 from soundini.scene.objects.followed import subjects_of
 from soundini.scene.objects.following import (
     READ_SIDE,
@@ -228,7 +228,7 @@ def _report_doubts(
     begin = next((begin for begin, end in parse_during(during) if end > first), first)
     for mark in marks:
         if mark.width:
-            yield from box_doubts(mark.text.partition("@")[0], size)
+            yield from box_notes(mark.text.partition("@")[0], size)
         if mark.point.moment is None and second <= begin < last and not footage.is_still:
             yield Message(
                 "the mark {text} is sought at {time:.1f} s, before the effect begins; to seek it then, write {later}",

@@ -73,7 +73,7 @@ def shape_mask(kind: ShapeKind, text: str, frame_size: tuple[int, int]) -> np.nd
     return mask
 
 
-def box_doubts(text: str, frame_size: tuple[int, int]) -> Iterator[Message]:
+def box_notes(text: str, frame_size: tuple[int, int]) -> Iterator[Message]:
     """Yield a note if a box reaches far beyond the frame, and would fit if its numbers were two corners."""
     corner, sides = read_numbers("box", text, frame_size)
     frame = np.array(frame_size[::-1])

@@ -65,7 +65,7 @@ _MIN_LIKENESS = 0.6
 """Bhattacharyya coefficient of two histograms of one object."""
 
 
-class ParsedPicture:
+class ObjectPicker:
     """Finds objects in one frame, ``uint8 [H, W, 3]``."""
 
     def __init__(self, frame: np.ndarray, parse: Parse) -> None:
@@ -166,7 +166,7 @@ class ColourSeeker:
         self, image: np.ndarray, logits: np.ndarray, prompts: Sequence[Prompt]
     ) -> Sighting:
         """Add what prompts name to an object, or take it away."""
-        parsed = ParsedPicture(image, self._parse)
+        parsed = ObjectPicker(image, self._parse)
         figures = share_of(FOREGROUND, self._parse(image), image.shape)
         for prompt in sorted(prompts, key=lambda prompt: not prompt.adds):
             if prompt.is_box:

@@ -16,7 +16,7 @@ from soundini.scene.figures import distance_to_edge, pieces
 from soundini.scene.ground import GROUND
 from soundini.scene.objects.logits import SPECK_SHARE, crop, full_box
 from soundini.scene.parts import FOREGROUND, total_share
-from soundini.scene.picture import Edges
+from soundini.scene.postproduction import Edges
 
 Parse = Callable[[np.ndarray], np.ndarray]
 """Returns the probability of each part of the scene in a ``uint8`` image, ``[10, h, w]``."""

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 import numpy as np
 
-from soundini.config.written import parse_heard_as
+from soundini.config.parsing import parse_heard_as
 
 CROSS_FADE = 0.5
 """Seconds in which one part of a timeline fades into the next; less if a part is shorter."""

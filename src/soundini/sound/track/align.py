@@ -12,9 +12,9 @@ from typing import Protocol
 
 import numpy as np
 
+from soundini.config.parsing import parse_band, parse_envelope, parse_points
 from soundini.config.pointing import parse_during, parse_times
 from soundini.config.sound import SoundConfig
-from soundini.config.written import parse_band, parse_envelope, parse_points
 from soundini.errors import UnheardError
 from soundini.media.decoding import AUDIBLE_PEAK
 from soundini.media.loudness import (

@@ -11,7 +11,7 @@ from itertools import groupby
 
 import numpy as np
 
-from soundini.config.written import parse_heard_as
+from soundini.config.parsing import parse_heard_as
 from soundini.errors import ConfigError
 from soundini.sound.hearing.listener import NO_EFFECT
 from soundini.sound.hearing.said import faded_shares, tag_of

@@ -11,9 +11,9 @@ import numpy as np
 
 from soundini.base.pixels import smoothstep
 from soundini.base.runs import runs
+from soundini.config.parsing import parse_envelope
 from soundini.config.pointing import parse_during
 from soundini.config.sound import SoundConfig
-from soundini.config.written import parse_envelope
 from soundini.sound.hearing.looks import ShownLooks, normalised, treatments_of
 from soundini.sound.hearing.triggers import Trigger, builtin_triggers
 from soundini.sound.track.align import AlignedSound

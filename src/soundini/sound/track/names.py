@@ -10,7 +10,7 @@ from typing import Any
 
 import numpy as np
 
-from soundini.config.written import parse_heard_as
+from soundini.config.parsing import parse_heard_as
 from soundini.errors import ConfigError
 from soundini.sound.hearing.listener import NO_EFFECT
 from soundini.sound.hearing.said import faded_shares, plain_word, short_name

@@ -10,7 +10,7 @@ from itertools import pairwise
 
 import numpy as np
 
-from soundini.config.written import parse_band, parse_envelope
+from soundini.config.parsing import parse_band, parse_envelope
 from soundini.media.loudness import ONSET_LEAD, attack_release, onset_times, strongest
 from soundini.media.meter import HOP, HopStatistics
 from soundini.media.sound import Sound, in_band

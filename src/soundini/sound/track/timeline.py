@@ -7,9 +7,9 @@ from fractions import Fraction
 
 import numpy as np
 
+from soundini.config.parsing import parse_moment
 from soundini.config.pointing import AT_TIMES, parse_during, parse_times
 from soundini.config.sound import SoundConfig
-from soundini.config.written import parse_moment
 from soundini.media.sound import Sound, fit_sound
 
 FADE = 0.3

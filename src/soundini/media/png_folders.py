@@ -53,7 +53,7 @@ def marked_png(image: np.ndarray) -> bytes:
     return png[:_PNG_HEADER_BYTES] + chunk + png[_PNG_HEADER_BYTES:]
 
 
-def is_own_picture(path: Path) -> bool:
+def is_unchanged_export(path: Path) -> bool:
     """Return whether soundini wrote a PNG, and nobody has retouched it."""
     mark = _read_mark(path)
     return mark is not None and (mark[1] is None or int(mark[1]) == path.stat().st_size)
@@ -82,7 +82,7 @@ def exported_frames(files: Sequence[Path], video: Video, part: range) -> dict[in
     if not (rest and part) or max(by_number) >= (numbers := _image_numbers(video, rest))[-1]:
         return {}
     covers_part = rest.start == part.start and max(by_number) + 1 == numbers[len(part)]
-    if not (any(map(is_own_picture, files)) or (covers_part and len(files) != len(video))):
+    if not (any(map(is_unchanged_export, files)) or (covers_part and len(files) != len(video))):
         return {}
     frames = {}
     for frame, (number, following) in zip(rest, pairwise(numbers), strict=True):
@@ -114,7 +114,7 @@ def check_folder(folder: Path, inputs: Iterable[str | Path]) -> None:
         if path.exists() and any(map(folder.samefile, (path, path.parent))):
             raise MediaError("{folder}: holds an input; choose another output name", folder=folder)
     for file in files_in(folder):
-        if not (PNG_NAME.fullmatch(file.name) and is_own_picture(file)):
+        if not (PNG_NAME.fullmatch(file.name) and is_unchanged_export(file)):
             raise MediaError(
                 "{folder}: holds other files, such as {name}; choose an empty folder, or a new one",
                 folder=folder,
@@ -122,13 +122,13 @@ def check_folder(folder: Path, inputs: Iterable[str | Path]) -> None:
             )
 
 
-def keep_pictures(folder: Path, video: Video, part: range, *, are_masks: bool) -> None:
+def check_no_images_lost(folder: Path, video: Video, part: range, *, are_masks: bool) -> None:
     """Refuse to replace a folder with images that the new export would not make again: other frames, or the other kind."""
     if not part:  # reading the part says what is wrong
         return
     new_numbers = range(part.start, _image_numbers(video, part)[-1])
     for file in files_in(folder):
-        if not (file.stem.isdecimal() and is_own_picture(file)):
+        if not (file.stem.isdecimal() and is_unchanged_export(file)):
             continue
         is_mask = read_at(file, _COLOR_TYPE_POSITION, 1) == b"\0"
         if is_mask != are_masks or int(file.stem) not in new_numbers:

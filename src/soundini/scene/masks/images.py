@@ -19,16 +19,16 @@ from soundini.base.settings_files import read_text
 from soundini.errors import MaskError, MediaError, Message
 from soundini.media.containers import read_at
 from soundini.media.foreign import unsupported_kind
-from soundini.media.limits import MAX_PIXELS, check_frame_number
-from soundini.media.opening import check_readable, reason
-from soundini.media.pictures import (
+from soundini.media.images import (
     decode_still,
     duration_ms,
     is_still_image,
-    open_picture,
+    open_image,
     pages,
     upright_size,
 )
+from soundini.media.limits import MAX_PIXELS, check_frame_number
+from soundini.media.opening import check_readable, reason
 from soundini.media.video import alpha_of
 from soundini.media.video_info import Orientation
 from soundini.scene.masks.shapes import shape_mask
@@ -49,7 +49,7 @@ def is_image(path: Path) -> bool:
     if _is_array(path) or is_json(path):
         return True
     try:
-        with open_picture(path):
+        with open_image(path):
             return True
     except Exception:  # reading the file reports what is wrong
         return is_still_image(path)
@@ -73,7 +73,7 @@ def count_images(path: Path) -> tuple[int, str | None]:
         has_frames = array.ndim == 4 or (array.ndim == 3 and array.shape[-1] > 4)
         return len(array) if has_frames else 1, ARRAY
     try:
-        with open_picture(path) as image:
+        with open_image(path) as image:
             return len(pages(image)), image.format
     except Exception:  # reading the file reports what is wrong
         return 1, None
@@ -82,7 +82,7 @@ def count_images(path: Path) -> tuple[int, str | None]:
 def picture_size(path: Path) -> tuple[int, int]:
     """Read width and height of an image from its header. They are those of the upright image."""
     check_readable(path)
-    with _readable_errors(path), open_picture(path) as image:
+    with _readable_errors(path), open_image(path) as image:
         return upright_size(image)
 
 
@@ -98,7 +98,7 @@ def read_image(path: Path, frame_size: tuple[int, int]) -> Picture:
             rgb, alpha = turned(still.to_ndarray(format="rgb24")), alpha_of(still)
             check_size(path, (rgb.shape[0], rgb.shape[1]), frame_size)
             return of_rgb(rgb, None if alpha is None else turned(alpha))
-        with open_picture(path) as image:
+        with open_image(path) as image:
             width, height = upright_size(image)
             check_size(path, (height, width), frame_size)
             return of_image(ImageOps.exif_transpose(image))
@@ -111,7 +111,7 @@ def read_images(path: Path, frame_size: tuple[int, int]) -> Iterator[tuple[Fract
             yield Fraction(number), _of_array(path, values, frame_size)
         return
     time = Fraction(0)
-    with _readable_errors(path), open_picture(path) as opened:
+    with _readable_errors(path), open_image(path) as opened:
         check_size(path, (opened.height, opened.width), frame_size)
         for number, page in enumerate(pages(opened)):
             check_frame_number(path, number)

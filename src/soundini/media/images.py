@@ -39,7 +39,7 @@ if Image.MAX_IMAGE_PIXELS:  # Pillow refuses twice this limit, and phones take 2
 
 
 @contextmanager
-def open_picture(path: Path) -> Iterator[Image.Image]:
+def open_image(path: Path) -> Iterator[Image.Image]:
     """Open an image with Pillow, whose errors are passed on. For formats that Pillow does not know, see :func:`decode_still`."""
     formats = [*_FORMATS, *["TGA"] * (path.suffix.lower() in _TARGA_SUFFIXES)]
     if read_at(path, 4, 4) == b"ftyp" and find_spec("pillow_heif"):
@@ -122,7 +122,7 @@ def is_still_image(path: Path) -> bool:
 def decode_still(path: Path) -> VideoFrame | None:
     """Decode an image that FFmpeg knows and Pillow does not, or return None for other files. FFmpeg's errors are passed on."""
     try:
-        with open_picture(path):
+        with open_image(path):
             return None
     except Image.UnidentifiedImageError:
         if not is_still_image(path):

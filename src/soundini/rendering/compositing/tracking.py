@@ -19,7 +19,7 @@ from soundini.rendering.compositing.layers import CuedFrame
 from soundini.rendering.compositing.sprites import Sprite, Sprites
 from soundini.rendering.placement.sites import Site
 
-STAND_IN = Sprite(Site(0.3, 0.9, 0.3, 0.5, 0.9), age=0, size=1)
+FALLBACK_SPRITE = Sprite(Site(0.3, 0.9, 0.3, 0.5, 0.9), age=0, size=1)
 """The sprite that is sampled in a frame without a site, because the frames after it may have one."""
 _FLAME_HEIGHT_EXPONENT = 0.75  # flames grow with the sound's level to this power
 _SAME_FIRE_DISTANCE = 0.3  # frame heights that a site may leap and still be the same fire

@@ -9,19 +9,21 @@ import numpy as np
 from soundini.kit.scene import Moment, Scene
 
 CANDIDATE_COLUMNS = 15  # among which a place is chosen
-SMALL_SKY = 0.12  # fraction of the frame below which the sky is too small for what flies
+MIN_SKY_COVERAGE = 0.12  # fraction of the frame below which the sky is too small for what flies
 
 
 def distant_matte(scene: Scene, sky: np.ndarray) -> np.ndarray:
     """Return where distant things are visible: in the sky, or behind figures if there is too little sky."""
-    return sky if scene.layout.sky >= SMALL_SKY else scene.behind(0)
+    return sky if scene.layout.sky >= MIN_SKY_COVERAGE else scene.behind(0)
 
 
 def sky_height(scene: Scene) -> float:
     """Return about how many rows lie above the skyline, or half of the rows if there is too little sky."""
     sky = scene.layout.sky
     horizon = max(scene.layout.horizon, sky)
-    return scene.size[0] * (min(0.6, 1.25 * sky + 0.08, horizon) if sky >= SMALL_SKY else 0.5)
+    return scene.size[0] * (
+        min(0.6, 1.25 * sky + 0.08, horizon) if sky >= MIN_SKY_COVERAGE else 0.5
+    )
 
 
 def choose_open_column(
@@ -36,4 +38,6 @@ def choose_open_column(
     columns += onset.camera_since_onset[0]
     openness = scene.layout.open.at(0.0, (columns - scene.moment.camera[0]) / scene.size[0])
     best = np.argmax(openness**0.5 * rng.uniform(0.1, 1, CANDIDATE_COLUMNS))
-    return float(columns[best]), float(openness[best]) if scene.layout.sky >= SMALL_SKY else 1.0
+    return float(columns[best]), float(
+        openness[best]
+    ) if scene.layout.sky >= MIN_SKY_COVERAGE else 1.0

@@ -1,6 +1,6 @@
 """Read a user's masks from an image, an animation, a video or a folder of images, and match them to the video's frames.
 
-White is edited. :mod:`soundini.scene.masks.pictures` decodes the images, and :mod:`soundini.scene.masks.values` interprets them.
+White is edited. :mod:`soundini.scene.masks.images` decodes the images, and :mod:`soundini.scene.masks.values` interprets them.
 """
 
 import itertools
@@ -17,9 +17,9 @@ from soundini.base.settings_files import parse_seconds
 from soundini.errors import MaskError, MediaError, Message, Option, first_few
 from soundini.media.mask_files import exported_from
 from soundini.media.photograph import Photograph
-from soundini.media.picture_folders import exported_frames, is_own_mask
+from soundini.media.png_folders import exported_frames, is_own_mask
 from soundini.media.video import Video
-from soundini.scene.masks.pictures import (
+from soundini.scene.masks.images import (
     ARRAY,
     check_size,
     count_images,

@@ -122,7 +122,7 @@ class SceneSampler(Sampler):
         return looks
 
     @property
-    def shows_hits(self) -> bool:
+    def shows_onsets(self) -> bool:
         """Whether the onsets of the sound change what is shown."""
         with_sparks = {"fire", "burning"} if self.dynamics.push else set()
         has_bolts = "thunderstorm" in treatments_of(self.dynamics.look)

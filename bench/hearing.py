@@ -26,13 +26,12 @@ from tyro.conf import Positional
 
 from soundini.config.sound import SoundConfig
 from soundini.media.sound import Sound
-from soundini.sound.hearing.ear import embedded_ear
+from soundini.sound.hearing.ear import Ear, embedded_ear
 from soundini.sound.hearing.events import BANGS
 from soundini.sound.hearing.listener import NO_EFFECT
 from soundini.sound.hearing.mel import MelConfig, mel_spectrogram
 from soundini.sound.hearing.spectra import RATE
 from soundini.sound.hearing.table import SAMPLED, read_table
-from soundini.sound.hearing.tagger import Tagger
 from soundini.sound.track.hearing import SoundTrack, hear
 from soundini_lab.ear.copies import ESC_FOLD, TEXTURES, labelled
 from soundini_lab.ear.corpus import Recording
@@ -81,14 +80,14 @@ def right_effects(recording: Recording) -> list[str]:
     return effects
 
 
-def heard_effect(ear: Tagger, waveform: np.ndarray) -> str:
+def heard_effect(ear: Ear, waveform: np.ndarray) -> str:
     """Name the effect with the largest mean share. As in an edit, loud moments count more."""
     tags = ear.cached_tags(waveform)
     totals = tags.power**0.25 @ ear(waveform, tags.times)
     return EFFECTS[(totals @ np.equal.outer(EFFECTS, EFFECTS)).argmax()]
 
 
-def track_of(ear: Tagger, waveform: np.ndarray) -> SoundTrack:
+def track_of(ear: Ear, waveform: np.ndarray) -> SoundTrack:
     return hear(Sound(waveform[None], RATE), ear, SoundConfig(called=""))
 
 
@@ -101,13 +100,13 @@ def share(title: str, cases: Sequence[bool | np.bool_]) -> tuple[str, int, float
     return title, len(cases), sum(map(bool, cases)) / max(1, len(cases))
 
 
-def pictures(ear: Tagger, title: str, recordings: Sequence[Recording]) -> Figures:
+def pictures(ear: Ear, title: str, recordings: Sequence[Recording]) -> Figures:
     tracks = (track_of(ear, each.waveform(0, 10 * RATE)) for each in recordings)
     main = (np.bincount(shown(track), track.strength).argmax() for track in tracks)
     yield share(title, [each.right[n] for each, n in zip(recordings, main, strict=True)])
 
 
-def effects(ear: Tagger, recordings: Sequence[Recording]) -> Figures:
+def effects(ear: Ear, recordings: Sequence[Recording]) -> Figures:
     def recognised(title: str, among: Sequence[Recording], taken: Iterable[str]) -> Figures:
         counts = Counter(map(effect_of, among))
         right = (x for x, effect in zip(among, taken, strict=True) if effect in right_effects(x))
@@ -156,7 +155,7 @@ def effects(ear: Tagger, recordings: Sequence[Recording]) -> Figures:
     yield share("unrelated sounds that get another effect", [x in OTHERS for x in unrelated])
 
 
-def changes(ear: Tagger, recordings: Sequence[Recording]) -> Figures:
+def changes(ear: Ear, recordings: Sequence[Recording]) -> Figures:
     found, named, false = [], [], []
     for splice in splices(recordings, 24, np.random.default_rng(0)):
         track = track_of(ear, splice.waveform)
@@ -173,7 +172,7 @@ def changes(ear: Tagger, recordings: Sequence[Recording]) -> Figures:
     yield share("splices with a false change", false)
 
 
-def ambiences(ear: Tagger, recordings: Sequence[Recording]) -> Figures:
+def ambiences(ear: Ear, recordings: Sequence[Recording]) -> Figures:
     shuffled = [recordings[n] for n in np.random.default_rng(0).permutation(len(recordings))]
     steady = [x for x in shuffled if len(x.labels) == 1 and x.seconds >= 8 and evenness(x) > STEADY]
     long = [x for x in steady if x.seconds >= 20 and effect_of(x) not in ("music", NO_EFFECT)][:40]
@@ -186,7 +185,7 @@ def ambiences(ear: Tagger, recordings: Sequence[Recording]) -> Figures:
     yield from near_voices(ear, having(steady, *AMBIENCES[:5]), having(shuffled, NO_EFFECT))
 
 
-def bangs(ear: Tagger, beds: Sequence[Recording], events: Sequence[Recording]) -> Figures:
+def bangs(ear: Ear, beds: Sequence[Recording], events: Sequence[Recording]) -> Figures:
     def are_heard(moments: Iterable[float]) -> tuple[list[bool], list[bool]]:
         both, named = [], []
         for bed, bang, moment in islice(zip(beds, cycle(events), moments), 20):
@@ -207,7 +206,7 @@ def bangs(ear: Tagger, beds: Sequence[Recording], events: Sequence[Recording]) -
     )
 
 
-def near_voices(ear: Tagger, beds: Sequence[Recording], voices: Sequence[Recording]) -> Figures:
+def near_voices(ear: Ear, beds: Sequence[Recording], voices: Sequence[Recording]) -> Figures:
     """Let somebody talk through the middle of a steady sound, or through all of it."""
     kept, changes = [], []
     talks = cycle(x for x in voices if x.seconds >= 4)
@@ -222,7 +221,7 @@ def near_voices(ear: Tagger, beds: Sequence[Recording], voices: Sequence[Recordi
     yield "the mean change of its level, from 0 to 1", len(changes), float(np.mean(changes))
 
 
-def measure(ear: Tagger, recordings: Sequence[Recording]) -> Figures:
+def measure(ear: Ear, recordings: Sequence[Recording]) -> Figures:
     fold = [each for each in recordings if each.origin == ESC_FOLD and "/4-" in each.name]
     apps = [each for each in recordings if each.origin.startswith(APPS)]
     yield from pictures(ear, "the textures", [x for x in recordings if x.origin == TEXTURES])

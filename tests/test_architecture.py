@@ -187,14 +187,14 @@ def test_the_pipeline_reaches_nothing_that_draws_or_is_built_on_it():
     assert [way for path, way in chains.items() if path in apart] == []
 
 
-def test_only_the_loop_and_new_materials_take_steps():
+def test_only_the_loop_takes_steps():
     found = {
         path.relative_to(SOURCE).as_posix()
         for path, tree in trees().items()
         for node in ast.walk(tree)
         if isinstance(node, ast.Name) and node.id in ("take_step", "ddpm_step")
     }
-    loops = {"method/loop.py", "sampling/textures/latent.py"}
+    loops = {"method/loop.py"}
     assert found == {*loops, "method/step.py"}
 
 

@@ -9,7 +9,7 @@ from string import Formatter
 import pytest
 
 from raised_messages import SOURCE, raised, syntax_of
-from soundini.cli.options import shown
+from soundini.cli.messages import shown
 from soundini.errors import ConfigError, MediaError, Message, Option, message_of, shell_command
 
 OPTION = re.compile(r"(?<![\w-])--[a-z]")

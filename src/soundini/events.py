@@ -7,7 +7,6 @@ denoising step, ``FrameDone`` for each frame, ``EditDone``, and ``FileDone`` if 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
 
 import numpy as np
 
@@ -195,22 +194,6 @@ class PicturesSeen:
 
     done: int
     total: int
-
-
-@dataclass(frozen=True)
-class ItemMeasured:
-    """An item of an evaluation is measured, and its figures are on disk.
-
-    Args:
-        done: measured items of this part of the evaluation.
-        total: all items of this part.
-        figures: the results by name.
-    """
-
-    part: str
-    done: int
-    total: int
-    figures: Mapping[str, Any]
 
 
 @dataclass(frozen=True)

@@ -79,6 +79,23 @@ def frechet_distance(a: Tensor, b: Tensor) -> float:
     return float((means[0] - means[1]).square().sum() + trace)
 
 
+def kernel_distance(a: Tensor, b: Tensor) -> float:
+    """Compute the unbiased squared maximum mean discrepancy.
+
+    The kernel is k(x, y) = (x·y / D + 1)^3. This is KID (Binkowski et al. 2018, arXiv 1801.01401, equation 4) with another
+    network, so values are not comparable with published ones. They can be slightly negative.
+    """
+
+    def kernel(x: Tensor, y: Tensor) -> Tensor:
+        return (x.double() @ y.double().T / x.shape[1] + 1) ** 3
+
+    def within(x: Tensor) -> Tensor:
+        k = kernel(x, x)
+        return (k.sum() - k.diagonal().sum()) / (len(x) * (len(x) - 1))
+
+    return float(within(a) + within(b) - 2 * kernel(a, b).mean())
+
+
 def peak_alignment(loudness: np.ndarray, change: np.ndarray) -> float | None:
     """Compute AV-Align of two curves ``[N]``.
 

@@ -9,7 +9,7 @@ import torch
 from PIL import Image
 from torch import Tensor
 
-from soundini_lab.data import IMAGE_SHARES, read_manifest, sides
+from soundini_lab.data import IMAGE_SHARES, Side, read_manifest, sides
 from soundini_lab.features import resize_square
 
 SHORT_SIDE = 192
@@ -26,7 +26,7 @@ _MAX_BLACK_OR_WHITE = 0.9
 
 
 class LabelledImages:
-    """The training photographs of a data folder, in memory, with a shorter side of 192 pixels.
+    """The training photographs of a data folder, or its held-out ones, in memory, with a shorter side of 192 pixels.
 
     Nearly uniform images (such as dark frames of a camera at night), masks and line drawings are ignored.
 
@@ -35,12 +35,12 @@ class LabelledImages:
         evenness: with 0 all images of a label are equally likely, with 1 all sources.
     """
 
-    def __init__(self, folder: Path, evenness: float = 0.0) -> None:
+    def __init__(self, folder: Path, evenness: float = 0.0, side: Side = "train") -> None:
         rows = read_manifest(folder / "images.csv")
         self.by_label: dict[str, list[np.ndarray]] = {}
         sources: dict[str, list[str]] = {}
-        for row, side in zip(rows, sides(rows, IMAGE_SHARES), strict=True):
-            if side != "train":
+        for row, row_side in zip(rows, sides(rows, IMAGE_SHARES), strict=True):
+            if row_side != side:
                 continue
             with Image.open(folder / row["path"]) as file:
                 image = file.convert("RGB")

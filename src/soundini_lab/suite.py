@@ -146,7 +146,7 @@ class Suite(Section):
     seed: int = 0
     """Seed of all edits."""
     shown: tuple[str, ...] = ()
-    """Has no effect. It is accepted so that the suites of stored runs can be read."""
+    """Clips whose frames may be published on the page of ``--page``. By default, all clips."""
 
     @field_validator("sounds", "variants")
     @classmethod
@@ -250,6 +250,12 @@ def read_suite(path: Path, folder: Path, models: str | None = None) -> Suite:
     if duplicate:
         raise ConfigError(
             "{file}: two clips are called {name}; rename one", file=path, name=duplicate
+        )
+    if unknown := [name for name in suite.shown if name not in names]:
+        raise ConfigError(
+            "shown: unknown clip {name}; choose from {names}",
+            name=unknown[0],
+            names=", ".join(names),
         )
     return suite
 

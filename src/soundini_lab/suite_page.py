@@ -1,4 +1,4 @@
-"""Report on a finished benchmark suite, in a CSV file and in an HTML page with tables, plots and videos.
+"""Report on a finished benchmark suite: in a CSV file, in an HTML page with plots and videos, and in a Markdown page.
 
 A *job* is one edit of the suite, and a *variant* is one of the methods or settings that it compares.
 """
@@ -16,17 +16,18 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from soundini.base.files import write_whole
+from soundini.base.files import make_folder_of, write_whole
 from soundini.base.resize import fit_within
 from soundini.scene.masks.shapes import overlay
 from soundini_lab.metrics import I3D, bootstrap_interval, frechet_distance
-from soundini_lab.report import data_url, render, spread_frames, write_sheet
+from soundini_lab.report import data_url, markdown_table, render, spread_frames, write_sheet
 from soundini_lab.runs import machine
 from soundini_lab.suite import BenchmarkJob, Suite
 
 if TYPE_CHECKING:
     from matplotlib.figure import Figure
 
+_PAGE_IMAGES = Path("images", "benchmark")
 _SHEET_FRAMES = 5
 _SHEET_FRAME_SIDE = 160  # pixels
 
@@ -249,14 +250,14 @@ def write_report(
     jobs: Sequence[BenchmarkJob],
     failed: Sequence[str],
     command: str,
-    network: I3D | None,
+    distances: Sequence[Table],
 ) -> None:
     """Write an HTML page that needs no other file.
 
     Args:
         jobs: the finished jobs.
         failed: a line for each failed job.
-        network: measures FVD, if it is given.
+        distances: tables that compare all edits of a variant with photographs or other clips.
     """
     sections = []
     for (clip, sound), group in groupby(jobs, key=lambda job: (job.clip.name, job.sound)):
@@ -270,18 +271,54 @@ def write_report(
                 "plot": _loudness_plot(compared),
             }
         )
-    presets = ", ".join(dict.fromkeys(job.request.recipe.preset for job in jobs)) or "none"
-    models = ", ".join(dict.fromkeys(job.request.models for job in jobs)) or "none"
-    counts = f"{len(suite.clips)} clips, {len(suite.sounds)} sounds, {suite.frames} frames each"
     recipes = {name: suite.recipe(name).model_dump(mode="json") for name in suite.compared}
     text = render(
         "report.html",
         command=command,
-        written=f"{counts}, preset {presets}, models {models}, on {machine()}",
+        written=_conditions(suite, jobs),
         failed=failed,
-        tables=[summarise(jobs), *([clip_distances(jobs, network)] if network else [])],
+        tables=[summarise(jobs), *distances],
         sweep=_sweep_plot(suite, jobs),
         pairs=sections,
         settings={name: json.dumps(recipe, indent=1) for name, recipe in recipes.items()},
     )
     write_whole(path, text)
+
+
+def write_page(
+    path: Path,
+    suite: Suite,
+    jobs: Sequence[BenchmarkJob],
+    failed: Sequence[str],
+    command: str,
+    distances: Sequence[Table],
+) -> None:
+    """Write the tables as Markdown, with frames of the clips that the suite allows to be shown. See :func:`write_report`."""
+    summary = summarise(jobs).rows
+    parts = ["# Methods, side by side", f"Written by `{command}`: {_conditions(suite, jobs)}."]
+    parts += [f"Failed: {line}" for line in failed]
+    parts += [markdown_table([*zip(*summary, strict=True)]), LEGEND]
+    for variant, settings in suite.compared.items():
+        parts.append(f"- **{variant}**: {' '.join(f'`{x}`' for x in settings) or 'as the preset'}")
+    for title, legend, rows in distances:
+        parts += [f"## {title}", legend, markdown_table(rows)]
+    make_folder_of(path.parent / _PAGE_IMAGES / path.name)
+
+    def linked(name: str) -> Path:
+        file = _PAGE_IMAGES / f"{path.stem}-{name}"
+        parts.append(f"![{file.stem}]({file.as_posix()})")
+        return path.parent / file
+
+    if sweep := _sweep_plot(suite, jobs):
+        write_whole(linked("sweep.svg"), sweep)
+    for (clip, sound), group in groupby(jobs, key=lambda job: (job.clip.name, job.sound)):
+        if not suite.shown or clip in suite.shown:
+            _write_frames(linked(f"{clip}-{sound}.png"), list(group))
+    write_whole(path, "\n\n".join(parts) + "\n")
+
+
+def _conditions(suite: Suite, jobs: Sequence[BenchmarkJob]) -> str:
+    presets = ", ".join(dict.fromkeys(job.request.recipe.preset for job in jobs)) or "none"
+    models = ", ".join(dict.fromkeys(job.request.models for job in jobs)) or "none"
+    counts = f"{len(suite.clips)} clips, {len(suite.sounds)} sounds, {suite.frames} frames each"
+    return f"{counts}, preset {presets}, models {models}, on {machine()}"

@@ -9,6 +9,7 @@ import media_factory as make
 from small_judge import SmallClip, measure_with_small_networks
 from soundini.errors import ModelError
 from soundini.main import main
+from soundini.models.perceptual import imagenet_classifier
 
 from .conftest import BOX, SUITE, assert_refused, rows, write_suite
 
@@ -42,7 +43,8 @@ def done(finished, folder):
 
 def test_every_clip_is_edited_by_every_variant_and_reported_in_one_file(benchmark, done):
     folder = done
-    code, printed, err = benchmark()
+    page = folder / "docs" / "page.md"
+    code, printed, err = benchmark("--page", page)
     assert (code, err) == (0, "")
     assert "report.html" in printed
     found = rows(folder)
@@ -62,6 +64,9 @@ def test_every_clip_is_edited_by_every_variant_and_reported_in_one_file(benchmar
     ):
         assert words in text
     assert "LPIPS" not in text, "its weights are not installed"
+    assert "| judge's probability |" in page.read_text()
+    pictures = [p.name for p in (folder / "docs" / "images" / "benchmark").iterdir()]
+    assert pictures == ["page-two-fire.png"], "only clips that may be shown"
 
 
 def test_finished_jobs_are_not_repeated(benchmark, done):
@@ -178,6 +183,22 @@ def test_files_can_be_in_another_folder(run, done, tmp_path):
     suite = ("benchmark", away / "suite.yaml", "--run", done / "run", "--models", "debug")
     assert_refused(run(*suite), "--data")
     assert run(*suite, "--data", done)[0] == 0
+
+
+def test_edits_can_be_compared_with_photographs(benchmark, done, tmp_path, monkeypatch):
+    measure_with_small_networks(monkeypatch, classifier=imagenet_classifier)
+    data, page = tmp_path / "data", tmp_path / "page.md"
+    data.mkdir()
+    make.write_pictures(data, {"fire": (1.0, 0.5, 0.2), "sea": (0.2, 0.4, 1.0)}, 60)
+    assert benchmark("--photographs", data, "--page", page)[0] == 0
+    lines = page.read_text().splitlines()
+    assert re.search(r"\| frames, photographs \| 10, \d+ \|", page.read_text())
+    start = lines.index("|  | fire |")
+    found = [line.split(" | ") for line in lines[start + 2 : start + 5]]
+    assert {name.strip("| ") for name, _ in found} == {"source", "ours", "blended"}
+    assert len({value for _, value in found}) == 3
+    make.write_pictures(data, {"sea": (0.2, 0.4, 1.0)}, 60)
+    assert_refused(benchmark("--photographs", data), "held-out pictures of fire")
 
 
 def side_of(pair, variant):

@@ -52,7 +52,7 @@ def test_an_edit_imports_only_what_it_uses_and_nothing_that_windows_lacks(video,
     asked = "edit", video, "--sound", sound, "--box", BOX, "-o", out, *QUICK
     seen = imported(*asked, before=AS_ON_WINDOWS)
     assert out.stat().st_size > 0
-    assert seen - {"diffusers"} == {"torch", "cv2", "av", "numpy"}
+    assert seen == {"torch", "cv2", "av", "numpy"}
 
 
 @pytest.mark.parametrize(

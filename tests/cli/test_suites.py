@@ -81,6 +81,7 @@ def test_fvd_is_measured_with_weights_of_i3d(benchmark, folder, monkeypatch):
         ("sampling.steps=3", "sampling.stepz=3", "variant ours: unknown setting sampling.stepz"),
         ("frames: 5", "frames: 0", "frames"),
         ("ours:", "../ours:", "use only letters"),
+        ("shown: [two]", "shown: [three]", "unknown clip three"),
         ("clip: two.mp4", "clip: one.mp4", "two clips are called one"),
         ("clips:", "clipz:", "clipz"),
         ("clips:", "clips: [", "cannot read"),
@@ -92,7 +93,8 @@ def test_a_wrong_suite_is_refused_before_any_work(benchmark, folder, old, new, w
     assert not (folder / "run").exists()
 
 
-def test_a_missing_suite_is_refused(benchmark, folder):
+def test_a_missing_suite_and_a_page_of_another_kind_are_refused(benchmark, folder):
+    assert_refused(benchmark("--page", folder / "page.html"), "ends in .md")
     assert_refused(benchmark(suite="none.yaml"), "none.yaml")
 
 

@@ -11,7 +11,7 @@ import pytest
 import media_factory as make
 from raised_messages import raised
 from soundini.base.generators import finish
-from soundini.cli.options import shown
+from soundini.cli.messages import shown
 from soundini.editing.files import preparing_edit, run_edit
 from soundini.editing.inputs import Reading
 from soundini.editing.request.edit import way_of
@@ -22,7 +22,7 @@ from soundini.media.sound import Sound
 from soundini.media.synthetic import hits
 from soundini.media.synthetic.sounds import shower, write_wav
 from soundini.models.store import PACKS
-from soundini.sound.hearing.tagger import Tagger
+from soundini.sound.hearing.ear import Ear
 from soundini_lab.field import RATE, mixed, normalised, with_wind
 
 HEARD = {
@@ -31,7 +31,7 @@ HEARD = {
     "frogs": {"Frog": 1},
     "heap": {"Frog": 0.5, "Speech": 0.3, "Chainsaw": 0.2},
 }
-"""What the tagger is made to hear in the file of a name. It hears rain in the others."""
+"""What the ear is made to hear in the file of a name. It hears rain in the others."""
 RAIN, BANG = "--effect rain", "--effect explosion"
 LARGE = "--preset pipeline --models paper-256"
 CASES = [
@@ -124,7 +124,7 @@ def warnings_of(media, monkeypatch):
             row = np.float32([heard.get(name, 0) for name in tagger.classes])
             return np.tile(row, (len(times), 1))
 
-        monkeypatch.setattr(Tagger, "__call__", shares)
+        monkeypatch.setattr(Ear, "__call__", shares)
         part = [] if "--start" in flags else ["--end", "2.0s"]
         preset = [] if "--preset" in flags else ["--preset", "fast"]
         command = parse(["edit", "in.mp4", *part, *preset, *shlex.split(flags), "-o", "out.mp4"])

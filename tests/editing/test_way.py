@@ -9,7 +9,7 @@ import pytest
 
 import media_factory as make
 from soundini import SoundEditor, SoundiniError, edit_file, load_preset
-from soundini.cli.options import shown
+from soundini.cli.messages import shown
 from soundini.cli.ways import print_way
 from soundini.config.presets import differing
 from soundini.editing.batch.file import read_batch

@@ -10,6 +10,7 @@ from soundini_lab.metrics import (
     WeightedMean,
     bootstrap_interval,
     frechet_distance,
+    kernel_distance,
     peak_alignment,
     psnr,
     ssim_map,
@@ -120,3 +121,21 @@ def test_for_many_items_the_interval_is_that_of_the_normal_distribution():
     half = 1.96 * values.std() / 20
     assert low == pytest.approx(values.mean() - half, abs=0.03)
     assert high == pytest.approx(values.mean() + half, abs=0.03)
+
+
+def test_kernel_distance_is_the_sum_over_pairs():
+    rng = np.random.default_rng(0)
+    a, b = rng.normal(size=(7, 5)), rng.normal(0.5, 1, size=(9, 5))
+
+    def k(x, y):
+        return (float(np.dot(x, y)) / 5 + 1) ** 3
+
+    def mean(pairs):
+        values = [k(x, y) for x, y in pairs]
+        return sum(values) / len(values)
+
+    expected = mean([(x, y) for i, x in enumerate(a) for j, y in enumerate(a) if i != j])
+    expected += mean([(x, y) for i, x in enumerate(b) for j, y in enumerate(b) if i != j])
+    expected -= 2 * mean([(x, y) for x in a for y in b])
+    found = kernel_distance(torch.from_numpy(a), torch.from_numpy(b))
+    assert found == pytest.approx(expected, rel=1e-9)

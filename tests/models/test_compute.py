@@ -121,7 +121,7 @@ def test_doctor_goes_on_after_a_driver_that_is_too_old(
 
     monkeypatch.setattr(torch.cuda, "device_count", lambda: 1)
     monkeypatch.setattr(torch.cuda, "get_device_properties", start_cuda)
-    doctor._compute()
+    doctor._print_compute()
     assert "cpu capability" in capsys.readouterr().out
 
 

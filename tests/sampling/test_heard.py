@@ -11,7 +11,7 @@ import media_factory as make
 from soundini.editing.files import prepare_edit
 from soundini.editing.request.edit import EditRequest, MaskRequest, preset_for
 from soundini.editing.way import choose_ways
-from soundini.sound.hearing.tagger import Tagger
+from soundini.sound.hearing.ear import Ear
 from thinning import extra
 
 pytestmark = pytest.mark.long
@@ -26,7 +26,7 @@ def planned(installed, tmp_path, monkeypatch):
         row = [{"Stream": 0.55, "Fire": 0.45}.get(name, 0) for name in tagger.classes]
         return np.tile(np.float32(row), (len(times), 1))
 
-    monkeypatch.setattr(Tagger, "__call__", shares)
+    monkeypatch.setattr(Ear, "__call__", shares)
     video = make.write_video(tmp_path / "in.mp4", 3)
     sound = str(make.write_sound(tmp_path / "take.wav", make.tone(0.5)))
 

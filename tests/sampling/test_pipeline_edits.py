@@ -1480,7 +1480,7 @@ def test_a_job_ends_as_it_began_although_the_ear_and_the_choices_have_changed(
         with closing(job.run(edit, 0)) as events:
             next(x for x in events if isinstance(x, FrameDone))
         let_hear("Thunder", "Thunder")
-        monkeypatch.setattr("soundini.editing.regions._suited", lambda *_: "sky")
+        monkeypatch.setattr("soundini.editing.regions._suited_parts", lambda *_: "sky")
         monkeypatch.setattr("soundini.sampling.pictures.plan.as_targets", lambda _, z, __: -z)
         monkeypatch.setattr("soundini.sound.track.dynamics.without_attack", lambda x, *_: x / 3)
         rest = list(job.run(finish(job.preparing(pack=edit.pack))))

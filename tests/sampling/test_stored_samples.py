@@ -255,7 +255,7 @@ def test_a_repair_by_the_command_runs_no_clip(tmp_path, disc, monkeypatch, capsy
 
 @pytest.mark.exhaustive
 @pytest.mark.usefixtures("edit")
-def test_a_repair_by_the_command_does_not_import_clip(tmp_path, disc):
+def test_the_command_imports_no_open_clip_and_its_repair_samples_nothing(tmp_path, disc):
     code = "import sys; from soundini.main import main; main(sys.argv[1:]); print('open_clip' in sys.modules)"
     words = "edit in.mp4 --sound noise.wav --preset pipeline --heard-as sea --box 8,24,48,32 --mattes quick"
     words += " --set sampling.steps=2 --set region.size=40 -o"
@@ -265,7 +265,7 @@ def test_a_repair_by_the_command_does_not_import_clip(tmp_path, disc):
         return subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True)
 
     first, repair = run("first.mp4").stdout, run("repair.mp4", "--keep", disc).stdout
-    assert (first.split()[-1], repair.split()[-1]) == ("True", "False")
+    assert (first.split()[-1], repair.split()[-1]) == ("False", "False")
     assert "it is sampled by" in first
     assert "it is sampled by" not in repair
 

@@ -20,38 +20,37 @@ from soundini.rendering.placement.region import Region
 from soundini.scene.parts import PARTS
 from soundini.sound.hearing.ear import Ear, embedded_ear
 from soundini.sound.hearing.said import short_name
-from soundini.sound.hearing.tagger import Tagger
 from soundini.sound.hearing.windows import Windows
 from soundini.sound.track.deciding import said_shares
 from soundini.sound.track.hearing import listen
 from soundini.sound.track.passages import passages, sound_doubts, times_of
 
-TAGGER = embedded_ear()
+EAR = embedded_ear()
 NOISE = Sound(np.random.default_rng(0).normal(0, 0.2, (1, 32_000)).astype(np.float32), 8000)
 TIMES = np.arange(0.05, 4, 0.1)
 SURF = {"Waves, surf": 0.62, "Thunder": 0.28, "Fire": 0.1}
 
 
 def row_of(shares):
-    return np.float32([shares.get(name, 0) for name in TAGGER.classes])
+    return np.float32([shares.get(name, 0) for name in EAR.classes])
 
 
 @pytest.fixture
 def hears(monkeypatch):
-    """Let the tagger hear some shares, or turn from those into others around the second 2."""
+    """Let the ear hear some shares, or turn from those into others around the second 2."""
 
     def patch(first, second=None):
         def shares(_, waveform, times, window):
             turned = np.interp(times, (1.75, 2.25), (0, 1))[:, None].astype(np.float32)
             return (1 - turned) * row_of(first) + turned * row_of(second or first)
 
-        monkeypatch.setattr(Tagger, "__call__", shares)
+        monkeypatch.setattr(Ear, "__call__", shares)
 
     return patch
 
 
 def track_of(said="", parts=()):
-    return listen(aligned(NOISE, TIMES, 4), TAGGER, said, parts)
+    return listen(aligned(NOISE, TIMES, 4), EAR, said, parts)
 
 
 def shown(track):
@@ -72,7 +71,7 @@ def tags_of(guesses, tilts):
 def test_the_guess_changes_only_when_the_sound_does(first, then, is_same_sound):
     guesses = [first] * 10 + [then] * 30
     tags = tags_of(guesses, np.repeat([1, 1 if is_same_sound else -1], [10, 30]))
-    found = np.array(TAGGER.classes)[TAGGER.shares(tags).argmax(1)]
+    found = np.array(EAR.classes)[EAR.shares(tags).argmax(1)]
     assert found.tolist() == ([then] * 40 if is_same_sound else guesses)
 
 
@@ -80,11 +79,11 @@ def test_the_guess_changes_only_when_the_sound_does(first, then, is_same_sound):
 @pytest.mark.parametrize("models", ["embedded", "materials"])
 def test_a_short_clip_is_decided_by_the_recording_beyond_its_end(tmp_path, monkeypatch, models):
     def tag(_, waveform):
-        count = round(4 * len(waveform) / Tagger.sample_rate)
+        count = round(4 * len(waveform) / Ear.sample_rate)
         return tags_of(["Ocean" if i < 48 else "Thunder" for i in range(count)], np.ones(count))
 
     monkeypatch.setattr(Ear, "tag_waveform", tag)
-    monkeypatch.setattr(TAGGER, "_heard", type(TAGGER._heard)())
+    monkeypatch.setattr(EAR, "_cache", type(EAR._cache)())
     request = EditRequest(
         video=make.write_video(tmp_path / "in.mp4", 4),
         sound=str(make.write_sound(tmp_path / "take.wav", np.tile(NOISE.samples, 10), 8000)),
@@ -161,9 +160,9 @@ def test_two_sounds_without_an_effect_are_two_passages_without_a_gap(hears):
 
 @pytest.mark.long
 def test_every_class_can_be_said_as_it_is_printed():
-    for name in TAGGER.table:
+    for name in EAR.table:
         for said in {name, short_name(name)}:
-            shares = said_shares(said, [0.0], TAGGER.table, (), ())
+            shares = said_shares(said, [0.0], EAR.table, (), ())
             assert shares[0] == pytest.approx(row_of({name: 1})), said
 
 

@@ -5,9 +5,8 @@ from soundini.config.sound import SoundConfig
 from soundini.errors import ConfigError
 from soundini.media.synthetic.synthetic import SYNTHETIC
 from soundini.models.pack import sound_classes
-from soundini.sound.hearing.ear import embedded_ear
+from soundini.sound.hearing.ear import Ear, embedded_ear
 from soundini.sound.hearing.said import CROSS_FADE
-from soundini.sound.hearing.tagger import Tagger
 from soundini.sound.track.hearing import hear
 from soundini.sound.track.names import class_of, labelled_shares, named_classes, synonyms
 from soundini.sound.track.passages import passages
@@ -117,7 +116,7 @@ def test_a_name_settles_a_doubt_for_a_class_without_an_effect(monkeypatch, calle
     tagger = embedded_ear()
     guesses = {"Rain": rain} | dict.fromkeys(("Bee, wasp, etc.", "Sound effect"), (1 - rain) / 2)
     shares = np.float32([guesses.get(name, 0) for name in tagger.classes])
-    monkeypatch.setattr(Tagger, "__call__", lambda _, w, times, s: np.tile(shares, (len(times), 1)))
+    monkeypatch.setattr(Ear, "__call__", lambda _, w, times, s: np.tile(shares, (len(times), 1)))
     heard = hear(SYNTHETIC["rain"](1.0), tagger, SoundConfig(called=called))
     assert heard.main_class.name == meant
     assert [each.is_sampled for each in passages(heard)] == [meant != "Rain"]

@@ -24,7 +24,7 @@ MUDDLE = {
 
 
 def heard(monkeypatch, *parts):
-    """Return the track of a steady noise in which the tagger hears some classes, each for some seconds."""
+    """Return the track of a steady noise in which the ear hears some classes, each for some seconds."""
     tagger = embedded_ear()
     rows = [
         [shares.get(name, 0) for name in tagger.classes]

@@ -16,9 +16,10 @@ from soundini.base.generators import finish
 from soundini.base.sealed import read_sealed, write_sealed
 from soundini.config.migration.records import FORMAT, ORIGINAL, migrate
 from soundini.config.section import with_values
+from soundini.editing.batch.check import job_of
 from soundini.editing.batch.file import read_batch
 from soundini.editing.batch.row import Outcome
-from soundini.editing.batch.run import LocalBatch, job_of
+from soundini.editing.batch.run import LocalBatch
 from soundini.editing.files import prepare_edit
 from soundini.editing.jobs.job import Job, delete_job
 from soundini.editing.jobs.record import read_record

@@ -56,7 +56,6 @@ NOT_REACHED = {
     "scene/parser.py": "the server's models",
     "media/mask_files.py": "a command",
     "media/synthetic/__init__.py": "the server lists only the examples that it has",
-    "scene/objects/library.py": "the server's models",
     "models/sam.py": "the server's models",
     "models/store.py:find_entry": "a command",
     "media/layer.py": "layers are named by the server",

@@ -82,7 +82,7 @@ class Doctor:
         from soundini.sampling.packs import load_pack
 
         device = pick_device(self.device)
-        _compute(self.device)
+        _print_compute(self.device)
         if not (name := self.models if names_sampling_pack else plain.models):
             return 0
         if torch.backends.mps.is_available():
@@ -126,7 +126,7 @@ def _print_row(name: str, value: object) -> None:
     print(f"  {name:<24} {value}")
 
 
-def _compute(name: str = "auto") -> None:
+def _print_compute(name: str = "auto") -> None:
     """Print the device, the GPUs, the precision and the memory that torch would use."""
     import torch
 

@@ -19,7 +19,6 @@ from soundini.base.settings_files import read_text
 from soundini.cli.fetching import offer_clip, offer_method, offer_models
 from soundini.cli.flags import SETTING_OF
 from soundini.cli.messages import LABEL_WIDTH, print_warning
-from soundini.cli.messages import shown as shown
 from soundini.cli.ways import print_way
 from soundini.config.help import describe, values_of
 from soundini.config.migration.records import dropped_notes

@@ -18,7 +18,7 @@ from soundini.sound.hearing.listener import NO_EFFECT
 from soundini.sound.track.hearing import SoundTrack, is_drawn
 
 PassMethod = Literal["drawn", "painted", "sampled"]
-PICTURES = ("fire", "explosion", "thunderstorm")
+NO_MATERIALS = ("fire", "explosion", "thunderstorm")
 """Effects that no tiled material can show."""
 MAX_UNDRAWN_SHARE = 0.25
 """Share of a sound that may have no effect when the sound is drawn as one of those."""
@@ -64,13 +64,13 @@ def choose_method(
 
 
 def _is_no_material(recipe: Recipe, track: SoundTrack) -> bool:
-    """Return whether a sound is mostly one of :data:`PICTURES`, so that a pack for materials has to draw it."""
+    """Return whether a sound is mostly one of :data:`NO_MATERIALS`, so that a pack for materials has to draw it."""
     if recipe.sound.passages != "all" or recipe.guidance.words:
         return False
     names, shares = shown_classes(track.chosen_effects, recipe.sound.typical)
     weights = dict(zip(names, track.strength @ shares, strict=True))
     weights.pop(NO_EFFECT, None)
-    no_materials = sum(weights.get(name, 0) for name in PICTURES)
+    no_materials = sum(weights.get(name, 0) for name in NO_MATERIALS)
     undrawn = sum(weight for name, weight in weights.items() if not is_drawn(name))
     total = sum(weights.values())
     return no_materials > total / 2 and undrawn < MAX_UNDRAWN_SHARE * total

@@ -205,7 +205,7 @@ def regions_for(
         if surrounds and not any(x.is_card for x in shots):
             return SuitedRegions()  # water lies in front of the figures too
     framings = [_without_kept(reader, shot, kept) for shot in shots]
-    regions = [_suited(track, recipe, look, each) for each in framings]
+    regions = [_suited_parts(track, recipe, look, each) for each in framings]
     for shot, framing, region in zip(shots, framings, regions, strict=True):
         staging = look and SUBJECT not in regions and stage(framing, look, recipe, region)
         has_place = staging and (staging.part or staging.mode != "surface")
@@ -268,7 +268,7 @@ def _without_kept(reader: FootageReader, shot: ShotFootage, kept: Sequence[MaskS
     return replace(framing, shares=Framing.of(glimpses).shares) if kept else framing
 
 
-def _suited(track: SoundTrack, recipe: Recipe, look: Look | None, framing: Framing) -> str:
+def _suited_parts(track: SoundTrack, recipe: Recipe, look: Look | None, framing: Framing) -> str:
     """Name those of a shot's parts that suit an edit's text, or else its sound.
 
     Outside the pipeline, a sound that no effect draws takes the :data:`SUBJECT` of a clip that has one, and little ground.

@@ -24,7 +24,7 @@ from soundini.media.sound import load_sound, require_audible
 from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo
 from soundini.scene.footage import moments_of, no_frame
-from soundini.sound.hearing.tagger import CONTEXT_SECONDS
+from soundini.sound.hearing.ear import CONTEXT_SECONDS
 from soundini.sound.track.align import AlignedSound, PlacedSound
 from soundini.sound.track.hearing import SoundTrack
 from soundini.sound.track.timeline import Span, plays_of

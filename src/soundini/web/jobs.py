@@ -85,7 +85,7 @@ class JobQueue:
     owner resumes them.
 
     Every method may be called from any thread. ``owner`` names a visitor's folder. An unknown job and somebody else's job raise
-    the same :class:`~soundini.web.limits.MissingError`.
+    the same :class:`MissingError`.
 
     Args:
         models: those of the server, by which stored jobs are migrated.

@@ -30,9 +30,9 @@ from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack, embedded_pack
 from soundini.models.ready import find_ready
 from soundini.models.store import CLIP, OBJECTS, RECOMMENDED
+from soundini.sound.hearing.ear import Ear
 from soundini.sound.hearing.listener import Listener
 from soundini.sound.hearing.table import read_table
-from soundini.sound.hearing.tagger import Tagger
 from soundini.sound.track.deciding import meanings
 from soundini.sound.track.names import labelled_shares
 from soundini.web.browser_copies import PREVIEW_SIDE
@@ -422,7 +422,7 @@ class EditService(ResultService):
                     find_effect(name)
             if heard_as := recipe.sound.heard_as:
                 with blaming("heard_as"):
-                    if edit.form.is_described or isinstance(self._listener, Tagger):
+                    if edit.form.is_described or isinstance(self._listener, Ear):
                         meanings(heard_as, read_table())
                     else:
                         labelled_shares(heard_as, (0.0,), self.sound_classes)

@@ -11,7 +11,7 @@ from soundini.base.files import make_folder_of
 from soundini.cli.options import Force
 from soundini.editing.request.own_files import keep_other_files
 from soundini.errors import ConfigError, SoundiniError
-from soundini_lab.commands.shared import open_judge
+from soundini_lab.commands.shared import check_page, open_judge
 
 if TYPE_CHECKING:
     from soundini_lab.metrics import I3D
@@ -40,8 +40,12 @@ class Benchmark:
     sounds/thunderstorm, sounds/birdsong, sounds/sheep, sounds/crickets and sounds/rooster. Two files such as
     changes/CLIP/1-fire.wav and changes/CLIP/2-sea.wav give a clip a change of its own. The videos in the folder real are
     measured for comparison."""
+    photographs: Annotated[Path | None, arg(metavar="DATA")] = None
+    """A folder with images.csv. Also measures how far edits are from its held-out photographs of the sound's class."""
     i3d: Annotated[Path | None, arg(metavar="FILE")] = None
     """Your copy of the weights of I3D (Kinetics-400). Also measures FVD between edited clips and source clips."""
+    page: Annotated[Path | None, arg(metavar="PAGE.md")] = None
+    """Also write a page for the docs. Its pictures are written to images/benchmark next to it."""
     models: Annotated[str | None, arg(metavar="PACK")] = None
     """The models of all edits. Default: those that the suite names, or embedded. A variant that samples gets paper-small in
     place of embedded."""
@@ -56,11 +60,14 @@ class Benchmark:
         from soundini.editing.models import ModelCache
         from soundini_lab import suite_page
         from soundini_lab.builtin import make_builtin
+        from soundini_lab.realism import photograph_distances
         from soundini_lab.suite import load_suite, plan_jobs, run_job
 
         table, report = self.run_folder / "jobs.csv", self.run_folder / "report.html"
+        if self.page is not None:
+            check_page(self.page, "Markdown", ".md")
         if not self.force:
-            keep_other_files([table, report])
+            keep_other_files([table, report, *filter(None, [self.page])])
         builtin = self.suite == BUILTIN
         path = make_builtin(self.run_folder / BUILTIN) if builtin else Path(self.suite)
         folder = self.data or path.parent
@@ -78,7 +85,14 @@ class Benchmark:
                     failed.append(f"{job.name}: {error}")
                 else:
                     suite_page.write_csv(table, done)
-        suite_page.write_report(report, suite, done, failed, self._command(), network)
+        distances = (
+            photograph_distances(done, self.photographs) if self.photographs and done else []
+        )
+        if network is not None:
+            distances.append(suite_page.clip_distances(done, network))
+        suite_page.write_report(report, suite, done, failed, self._command(), distances)
+        if self.page is not None:
+            suite_page.write_page(self.page, suite, done, failed, self._command(), distances)
         for line in failed:
             print(f"failed  {line}")
         print(report)
@@ -86,7 +100,7 @@ class Benchmark:
 
     def _check_claims(self) -> int:
         """Make the edits that the paper's claims need, and print and write the table."""
-        if self.i3d or self.models:
+        if self.photographs or self.i3d or self.page or self.models:
             raise ConfigError(
                 "the benchmark paper has its own models and page; give only --run and --data"
             )
@@ -131,5 +145,6 @@ class Benchmark:
         """Return the command for the report, without local folders."""
         words = ["soundini", "benchmark", self.suite, "--run", "FOLDER"]
         words += ["--data", "DATA"] * (self.data is not None)
+        words += ["--photographs", "DATA"] * (self.photographs is not None)
         words += ["--i3d", "FILE"] * (self.i3d is not None)
         return shlex.join([*words, *(["--models", self.models] if self.models else [])])

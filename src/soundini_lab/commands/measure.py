@@ -11,7 +11,8 @@ from tyro.conf import Positional, arg
 
 from soundini.base.files import file_hash, write_whole
 from soundini.base.generators import finish
-from soundini.cli.options import Force, print_warning
+from soundini.cli.messages import print_warning
+from soundini.cli.options import Force
 from soundini.editing.request.edit import EditRequest
 from soundini.editing.request.own_files import keep_other_files
 from soundini.editing.request.paths import sidecar_path

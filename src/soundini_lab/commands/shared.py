@@ -1,9 +1,10 @@
 """What the commands ``measure`` and ``benchmark`` share."""
 
+from pathlib import Path
 from typing import TYPE_CHECKING
 
-from soundini.cli.options import print_warning
-from soundini.errors import ModelError
+from soundini.cli.messages import print_warning
+from soundini.errors import ConfigError, ModelError
 
 if TYPE_CHECKING:
     from soundini_lab.judge import Judge
@@ -18,3 +19,14 @@ def open_judge(*, download: bool = True) -> Judge | None:
     except ModelError as error:
         print_warning(error.message)
         return None
+
+
+def check_page(page: Path, kind: str, suffix: str) -> None:
+    """Refuse a name for a page that does not end in the suffix of its format."""
+    if page.suffix.lower() != suffix:
+        raise ConfigError(
+            "{page}: the page is {kind}; choose a name that ends in {suffix}",
+            page=page,
+            kind=kind,
+            suffix=suffix,
+        )

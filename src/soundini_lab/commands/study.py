@@ -8,9 +8,11 @@ import tyro
 from tyro.conf import Positional, arg
 
 from soundini.cli.failures import Failures
-from soundini.cli.options import Force, print_warning
+from soundini.cli.messages import print_warning
+from soundini.cli.options import Force
 from soundini.editing.request.own_files import keep_other_files
-from soundini.errors import ConfigError, Message
+from soundini.errors import Message
+from soundini_lab.commands.shared import check_page
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -36,10 +38,7 @@ class Make:
         from soundini_lab.study import find_edits, key_path, write_study
         from soundini_lab.suite import read_suite
 
-        if self.output.suffix.lower() != ".html":
-            raise ConfigError(
-                "{page}: the page is HTML; choose a name that ends in .html", page=self.output
-            )
+        check_page(self.output, "HTML", ".html")
         if not self.force:
             keep_other_files([self.output, key_path(self.output)])
         folder = self.data or self.suite.parent

@@ -94,7 +94,6 @@ class Record(BaseModel):
     losses: dict[str, Any] = {}
     sampled: dict[str, list[str]] = {}
     """The losses that acted, by where the edit was sampled."""
-    temporal: dict[str, float] | None = None
     seams: dict[str, int | float] | None = None
     carried_masks: Any = None
     """Mask images in base64 by their sha256, see :func:`soundini.web.exported.exported_recipe`."""

@@ -1,6 +1,6 @@
 """The *scenery* of a place: its sky and its far land, as one panorama for a whole shot.
 
-A *place* replaces the background of a shot; see :mod:`.place`. :mod:`.sets` draws the panorama, and for a place that is in
+A *place* replaces the background of a shot; see :mod:`.place`. :mod:`.landscape` draws the panorama, and for a place that is in
 focus, the sampler refines that drawing once.
 """
 

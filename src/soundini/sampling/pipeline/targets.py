@@ -19,10 +19,10 @@ from soundini.models.joint.phrases import PhraseSpace, embed_phrases
 from soundini.models.joint.protocol import EmbedsText, JointSpace, KnowsSoundClasses
 from soundini.models.joint.samples import embed_samples
 from soundini.models.packs.pack import ModelPack
+from soundini.sound.hearing.ear import Ear
 from soundini.sound.hearing.listener import NO_EFFECT
 from soundini.sound.hearing.looks import LOOKS, ShownLooks, blazes, is_sky, is_water, only_ripples
 from soundini.sound.hearing.table import SAMPLED, Look, SoundClass, read_table
-from soundini.sound.hearing.tagger import Tagger
 from soundini.sound.track.dynamics import Dynamics, class_shares, steadied
 from soundini.sound.track.hearing import Classes, SoundTrack
 from soundini.sound.track.names import mentions, no_classes
@@ -138,7 +138,7 @@ def _use_trained_encoder(track: SoundTrack, joint: HeadSpace, looks: Looks) -> T
     phrases = embed_track(track, joint)
     if not track.table or track.is_labelled:
         return phrases
-    around = track.aligned.for_tagger().for_network(joint.sample_rate, joint.window_seconds)
+    around = track.aligned.for_ear().for_network(joint.sample_rate, joint.window_seconds)
     z = joint.embed_heard(_shares_of(track.chosen_classes, joint.ear.classes), *around)
     is_shipped = np.array([row == read_table().get(name) for name, row in track.table.items()])
     is_replaced = torch.from_numpy(is_shipped[track.chosen_classes.shares.argmax(1), None])
@@ -150,14 +150,14 @@ def _mix_similar_classes(track: SoundTrack, pack: ModelPack) -> SoundTrack:
 
     Only kinds of water mix, and kinds of fire, so a wrong guess puts no flames into a river. A user's own rows never mix.
     """
-    tagger, aligned = pack.listener, track.aligned
-    if track.is_labelled or not (track.table and isinstance(tagger, Tagger)):
+    ear, aligned = pack.listener, track.aligned
+    if track.is_labelled or not (track.table and isinstance(ear, Ear)):
         return track
-    waveform, times, window = aligned.for_network(tagger.sample_rate, tagger.window_seconds)
+    waveform, times, window = aligned.for_network(ear.sample_rate, ear.window_seconds)
     # The median drops a guess of one moment, and the mean of three medians smooths the rest.
     times, rows = np.unique(np.round(4 * times) / 4, return_inverse=True)
     around = (times + _GUESS_SECONDS * np.arange(-2, 3)[:, None]).ravel()
-    heard = tagger(waveform, around, window or _GUESS_SECONDS).reshape(5, len(times), -1)
+    heard = ear(waveform, around, window or _GUESS_SECONDS).reshape(5, len(times), -1)
     smooth = np.mean([np.median(heard[i : i + 3], 0) for i in range(3)], 0)
     chosen = track.chosen_classes
     local = np.zeros_like(chosen.shares)

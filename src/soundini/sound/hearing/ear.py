@@ -5,9 +5,13 @@ and a *passage* is a stretch with one kind of sound. ``soundini train ear`` trai
 """
 
 import json
-from collections.abc import Sequence
+import zlib
+from collections import deque
+from collections.abc import Callable, Sequence
+from copy import copy
 from functools import cache
 from pathlib import Path
+from typing import Self
 
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
@@ -21,12 +25,12 @@ from soundini.sound.hearing.spectra import (
     BANDS,
     COLUMN_RATE,
     COLUMN_SAMPLES,
+    RATE,
     WINDOW_COLUMNS,
     band_magnitudes,
     network_input,
 )
-from soundini.sound.hearing.table import Kinds
-from soundini.sound.hearing.tagger import Tagger
+from soundini.sound.hearing.table import Kinds, read_table
 from soundini.sound.hearing.talk import goes_on_under_talk, with_both_guesses, without_words
 from soundini.sound.hearing.windows import (
     HOP,
@@ -39,28 +43,68 @@ from soundini.sound.hearing.windows import (
 )
 
 EAR_FILE = Path(__file__).with_name("ear.safetensors")
+CONTEXT_SECONDS = 120.0
+"""Length of the sound around a moment that is listened to. A passage is decided from all of it that lies in there."""
 OUTPUTS = ("logits", "features", "scores")
 """The linear layers that read the hidden one, named after the fields of :class:`~soundini.sound.hearing.windows.Windows`."""
 _CHUNK_COLUMNS = 40 * HOP_COLUMNS
 """Columns that are analysed at once, which limits the memory."""
 _BATCH_WINDOWS = 40
 """Windows that are heard at once, for the same reason."""
+_CACHED_SOUNDS = 8
 _MARGIN_COLUMNS = 2
 """Columns at the ends of a chunk that would hear its padding."""
 _FADE_SECONDS = 0.2
 """Seconds in which the shares of one passage turn into those of the next."""
 
 
-class Ear(Tagger[Windows]):
-    """Hears windows of about a second, four times a second. The gain makes no difference."""
+class Ear:
+    """A :class:`~soundini.sound.hearing.listener.Listener` for classes of AudioSet. The gain of a sound makes no difference.
 
+    Attributes:
+        table: what each class looks like, in the order of :attr:`classes`.
+        speech_logit: logit of ``Speech`` from which somebody speaks.
+    """
+
+    sample_rate = RATE
+    window_seconds = CONTEXT_SECONDS
     speech_logit = -2.5
 
     def __init__(self, path: Path = EAR_FILE) -> None:
         with reading_weights(path, "the ear") as weights, safe_open(path, "np") as file:
-            super().__init__(tuple(json.loads(file.metadata()["classes"])))
+            self.classes: tuple[str, ...] = tuple(json.loads(file.metadata()["classes"]))
             self._network = WindowNetwork(weights)
             self._layers = {n: (weights[f"{n}.weight"].T, weights[f"{n}.bias"]) for n in OUTPUTS}
+        self.table = {name: read_table()[name] for name in self.classes}
+        self._cache: deque[tuple[tuple[int, int], Windows]] = deque(maxlen=_CACHED_SOUNDS)
+
+    @property
+    def effects(self) -> tuple[str, ...]:
+        return tuple(row.effect for row in self.table.values())
+
+    def with_table(self, user_table: str, effect_named: Callable[[str], str] = str) -> Self:
+        """Return the same ear with some rows of its table replaced, see :func:`~soundini.sound.hearing.table.read_table`."""
+        other, table = copy(self), read_table(user_table, effect_named)
+        other.table = {name: table[name] for name in self.classes}
+        return other
+
+    def __call__(
+        self, waveform: np.ndarray, times: np.ndarray, window_seconds: float | None = None
+    ) -> np.ndarray:
+        return self.shares_at(waveform, times, window_seconds).astype(np.float32)
+
+    def cached_tags(self, waveform: np.ndarray) -> Windows:
+        """Classify a waveform, unless it is one of the last few."""
+        key = len(waveform), zlib.crc32(np.ascontiguousarray(waveform).data)
+        if (tags := dict(self._cache.copy()).get(key)) is None:
+            tags = self.tag_waveform(waveform)
+            self._cache.append((key, tags))
+        return tags
+
+    def likeliest_effects(self, tags: Windows) -> np.ndarray:
+        """Name the effect of the passage of each window."""
+        names, columns = np.unique(self.effects, return_inverse=True)
+        return names[(self.shares(tags) @ np.eye(len(names))[columns]).argmax(1)]
 
     @property
     def feature_count(self) -> int:
@@ -93,6 +137,7 @@ class Ear(Tagger[Windows]):
         return divide(tags, Kinds.of(self.table))
 
     def shares(self, tags: Windows) -> np.ndarray:
+        """Return the shares of the classes in the passage of each window, without the short events over it."""
         passages = self.divide(tags).passages
         return np.array([each.shares for each in passages])[_span_indices(passages, tags.times)]
 
@@ -110,7 +155,8 @@ class Ear(Tagger[Windows]):
         return interpolated(times, np.ravel(ends), np.repeat([x.shares for x in spans], 2, 0))
 
     def also_heard(self, waveform: np.ndarray, times: np.ndarray) -> np.ndarray:
-        shares = super().also_heard(waveform, times)
+        """Return the shares of a second sound at some times, ``[T, classes]``. They are 0 where there is only one."""
+        shares = np.zeros((len(times), len(self.classes)), np.float32)
         for each in self.divide(self.cached_tags(waveform)).background:
             shares[(times >= each.first * STEP) & (times < each.stop * STEP)] = each.shares
         return shares

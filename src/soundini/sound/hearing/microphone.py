@@ -14,7 +14,7 @@ import numpy as np
 
 from soundini.base.runs import donors, runs
 from soundini.sound.hearing.bands import STEP, apply_gains, band_powers
-from soundini.sound.hearing.tagger import Tagger
+from soundini.sound.hearing.ear import Ear
 
 STEADY = ("fire", "rain", "river", "sea", "applause")
 """Effects of sounds that keep their spectrum as they swell."""
@@ -39,7 +39,7 @@ NAME_SHARE = 0.15
 WARNING_SHARE = 0.08
 """Share of steady sounds from which a rumble gets a warning. It is low, because rain with wind is mostly heard as a storm."""
 BANG_LOGIT = -1.0
-"""Logit of the tagger from which an explosion or music is heard."""
+"""Logit of the ear from which an explosion or music is heard."""
 DECAYED_POWER = 0.03
 """Fraction of its peak power at which noise has died away: -15 dB."""
 DECAY_STEPS = 16
@@ -66,7 +66,7 @@ class MicrophoneNoise:
 
 
 def find_microphone_noise(
-    tagger: Tagger,
+    ear: Ear,
     waveform: np.ndarray,
     named: Collection[str] = (),
     *,
@@ -76,15 +76,15 @@ def find_microphone_noise(
     """Find noise in each passage that may be a steady sound.
 
     Args:
-        waveform: mono, at the tagger's rate.
+        waveform: mono, at the ear's rate.
         named: the effects that the user or the sound's name mentions.
         is_said: whether the user has named them. A file that is merely called rain may well hold thunder.
         of_speech: the gains that turn words down. A voice raises the bass too.
     """
     if not set(named) <= set(STEADY):
         return MicrophoneNoise()
-    tags, effects = tagger.cached_tags(waveform), np.array(tagger.effects)
-    shares = tagger.shares(tags) @ (effects[:, None] == STEADY)
+    tags, effects = ear.cached_tags(waveform), np.array(ear.effects)
+    shares = ear.shares(tags) @ (effects[:, None] == STEADY)
     if shares.max() < PLAUSIBLE_SHARE:
         return MicrophoneNoise()
     bands = band_powers(waveform) * (1 if of_speech is None else of_speech**2)
@@ -92,7 +92,7 @@ def find_microphone_noise(
         return MicrophoneNoise()
     gains, suspected_over = np.ones(bands.shape[1], np.float32), ""
     moments = np.searchsorted(tags.times, STEP * np.arange(len(gains)), "right").clip(1) - 1
-    kinds = tagger.likeliest_effects(tags)[moments]
+    kinds = ear.likeliest_effects(tags)[moments]
     for begin, end in pairwise([0, *np.flatnonzero(kinds[1:] != kinds[:-1]) + 1, len(gains)]):
         passage, during = bands[:, begin:end], slice(moments[begin], moments[end - 1] + 1)
         steady, logits = shares[during].mean(0), tags.logits[during].max(0)

@@ -12,7 +12,6 @@ import numpy as np
 from soundini.base.dnn import softmax
 from soundini.sound.hearing.spectra import COLUMN_RATE, WINDOW_COLUMNS, band_power
 from soundini.sound.hearing.table import read_table
-from soundini.sound.hearing.tagger import Tags
 
 WINDOW = WINDOW_COLUMNS / COLUMN_RATE
 HOP_COLUMNS, STEP_COLUMNS = 25, 5
@@ -47,16 +46,22 @@ def pooled_spectra(columns: np.ndarray) -> np.ndarray:
 
 
 @dataclass(frozen=True, eq=False)
-class Windows(Tags):
-    """The tags of the ear.
+class Windows:
+    """What the classifier has heard in each window of a sound.
 
     Args:
+        times: second of the middle of each window.
+        logits: whether each class is present, whatever else is, ``[windows, classes]``.
+        power: mean power of each window.
         features: centred, and independent of the gain, ``[windows, F]``.
         scores: logits of a softmax that chooses the main sound, ``[windows, classes]``.
         spectra: power of a few bands at every :data:`STEP`, ``[steps, bands]``.
         columns: the spectrogram of the sound at a peak of 1, ``float16 [columns, BANDS]``.
     """
 
+    times: np.ndarray
+    logits: np.ndarray
+    power: np.ndarray
     features: np.ndarray
     scores: np.ndarray
     spectra: np.ndarray

@@ -1,7 +1,7 @@
 """Align a recording with the frames of a video, and measure the strength of the edit in each frame.
 
 The *strength* is an envelope from 0 to 1. It follows the loudness, unless the user draws a curve or ties it to the beat. The
-*full level* of a recording is the loudness that counts as 1. The *tagger* is the sound classifier.
+*full level* of a recording is the loudness that counts as 1. The *ear* is the sound classifier.
 """
 
 import math
@@ -29,9 +29,8 @@ from soundini.media.meter import MOMENT
 from soundini.media.sound import Sound, Stretch, fit_sound, in_band, require_audible, resample
 from soundini.sound.hearing.ambience import FAINTER
 from soundini.sound.hearing.bands import apply_gains
-from soundini.sound.hearing.ear import embedded_ear
+from soundini.sound.hearing.ear import CONTEXT_SECONDS, Ear, embedded_ear
 from soundini.sound.hearing.microphone import MicrophoneNoise, fill_drowned, find_microphone_noise
-from soundini.sound.hearing.tagger import CONTEXT_SECONDS, Tagger
 from soundini.sound.hearing.triggers import all_triggers
 from soundini.sound.track.faint_opening import LONG_SILENCE_SECONDS, raise_faint_opening
 from soundini.sound.track.names import named_classes
@@ -245,7 +244,7 @@ class AlignedSound:
         """The gains that turn speech down in :meth:`_context`, and the microphone noise in it."""
         if self.sound is None or self.config.speech == "followed" or self.config.band:
             return None, MicrophoneNoise()
-        waveform = resample(self._context().mono(), Tagger.sample_rate).samples[0]
+        waveform = resample(self._context().mono(), Ear.sample_rate).samples[0]
         ear = embedded_ear()
         of_speech, said = speech_gains(ear, waveform), self.config.heard_as
         if self.shows_onsets:
@@ -259,7 +258,7 @@ class AlignedSound:
         return self._noises[1]
 
     def _context(self) -> Sound:
-        """Return the part of the normalised recording that the tagger hears around the frames."""
+        """Return the part of the normalised recording that the ear hears around the frames."""
         assert self.sound is not None
         once, full = self.played_once(), _normalised(self.sound)
         around, before = once._around(full, CONTEXT_SECONDS / 2, gain=1.0)
@@ -281,7 +280,7 @@ class AlignedSound:
         assert around.stretch is not None
         return replace(around, samples=samples, stretch=replace(around.stretch, level=level))
 
-    def for_tagger(self) -> AlignedSound:
+    def for_ear(self) -> AlignedSound:
         """Return the first play of the sound without its microphone noise, which would be heard as thunder or knocks."""
         if (gains := self.microphone_noise.gains) is None:
             return self.played_once()

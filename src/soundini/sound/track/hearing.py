@@ -13,10 +13,10 @@ import numpy as np
 from soundini.config.sound import SoundConfig
 from soundini.errors import ConfigError
 from soundini.media.sound import Sound
+from soundini.sound.hearing.ear import Ear
 from soundini.sound.hearing.events import BANGS
 from soundini.sound.hearing.listener import NO_EFFECT, Listener
 from soundini.sound.hearing.table import SAMPLED, SoundClass, check_typing, read_table
-from soundini.sound.hearing.tagger import Tagger
 from soundini.sound.hearing.triggers import all_triggers, find_trigger
 from soundini.sound.track.align import AlignedSound, PlacedSound
 from soundini.sound.track.deciding import decided, meanings, said_shares, with_effects
@@ -175,15 +175,15 @@ def listen(
     named: tuple[str, ...] = ()
     table: Mapping[str, SoundClass] = {}
     if listener is not None and aligned.sound is not None:
-        if isinstance(listener, Tagger):
+        if isinstance(listener, Ear):
             listener = listener.with_table(aligned.config.table, _effect_named)
             table = listener.table
-        first_play = aligned.for_tagger() if table else aligned
+        first_play = aligned.for_ear() if table else aligned
         waveform, times, window = first_play.for_network(
             listener.sample_rate, listener.window_seconds
         )
         shares = listener(waveform, times, window)
-        if isinstance(listener, Tagger) and window is None:
+        if isinstance(listener, Ear) and window is None:
             also_heard = Classes(listener.classes, listener.also_heard(waveform, times))
         effects = effects_of(listener)
         called = aligned.called

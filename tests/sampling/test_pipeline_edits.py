@@ -905,8 +905,9 @@ def test_the_wait_is_said_before_masks_that_the_plan_needs(
     assert ("sea →" in printed, "all takes about" in printed) == (waits, waits)
 
 
-def test_a_plain_edit_loads_hears_and_looks_once(on_lawn, sound, tmp_path, monkeypatch):
-    make.write_sound(sound, surf(3.0, seed=181).samples, 44_100)  # which no other test has heard
+@pytest.mark.parametrize(("preset", "seed"), [((), 181), (("--preset", "fast"), 182)])
+def test_an_edit_loads_hears_and_looks_once(on_lawn, sound, tmp_path, monkeypatch, preset, seed):
+    make.write_sound(sound, surf(3.0, seed=seed).samples, 44_100)  # which no other test has heard
     video = make.write_video(tmp_path / "in.mp4", [view()] * 3, fps=30)
     stages = {}
     for name in (
@@ -919,7 +920,7 @@ def test_a_plain_edit_loads_hears_and_looks_once(on_lawn, sound, tmp_path, monke
     ):
         stages[name] = Mock(wraps=resolve_name(f"soundini.{name}"))
         monkeypatch.setattr(f"soundini.{name}", stages[name])
-    asked = video, "-s", sound, "--mattes", "quick", "-o", tmp_path / "out.mp4"
+    asked = video, "-s", sound, *preset, "--mattes", "quick", "-o", tmp_path / "out.mp4"
     assert main(["edit", *map(str, asked)]) == 0
     assert {name: each.call_count for name, each in stages.items()} == dict.fromkeys(stages, 1)
 

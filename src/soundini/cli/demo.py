@@ -88,7 +88,7 @@ class Demo:
             end=END if is_sample else "24",
         )
 
-        def announce(request: EditRequest) -> EditRequest:
+        def announce(request: EditRequest, _loaded: object) -> EditRequest:
             is_only_edit = request.output == film and not self.sampled
             print_way(request, fallback=usual.fallback if is_only_edit else None)
             return request

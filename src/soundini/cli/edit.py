@@ -54,7 +54,7 @@ class Edit(EditOptions):
             from soundini.cli import dry_run, job
 
         if self.dry_run:
-            dry_run.print_plan(self.announce(request, dry_run.LABEL_WIDTH), exact=self.exact)
+            dry_run.print_plan(self.announce(request, width=dry_run.LABEL_WIDTH), exact=self.exact)
             return 0
         record = self.read_record()  # the edit may replace it
         done = job.do_edit(

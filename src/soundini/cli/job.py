@@ -33,6 +33,7 @@ from soundini.editing.request.edit import EditRequest
 from soundini.editing.request.own_files import keep_other_files
 from soundini.editing.request.part import keep_earlier_layer
 from soundini.editing.request.paths import sidecar_path
+from soundini.editing.sounds import LoadedSound
 from soundini.editing.source import open_source
 from soundini.errors import (
     ConfigError,
@@ -77,7 +78,7 @@ def do_edit(
     keeps_job: bool = True,
     curve: Path | None = None,
     force: bool = False,
-    announce: Callable[[EditRequest], EditRequest],
+    announce: Callable[[EditRequest, list[LoadedSound]], EditRequest],
 ) -> FileDone:
     """Run a new edit. Whatever can be refused or said is, before the slow work begins.
 
@@ -85,15 +86,18 @@ def do_edit(
         folder: the job's folder; None for a new one among the others.
         curve: the file for the effect's level at each frame. Further sounds get ``curve-2.csv`` and so on.
         force: whether to replace files that soundini did not write.
-        announce: chooses and prints the ways of editing, once the outputs are found free.
+        announce: chooses and prints the ways of editing, once the outputs are found free. It adds the sounds that it has
+            heard for that to its list.
     """
     preview = PreviewFile(preview_file, request.inputs, force=force)
     curves = _check_curves(curve, request, force=force) if curve else []
     if not force:
         keep_other_files(request.written, request.inputs)
-    request = announce(request)
+    loaded: list[LoadedSound] = []
+    request = announce(request, loaded)
     _limit_heap(request)
     request, printed_warnings, heard = confirm_guesses(request)
+    heard = Reading(sounds=loaded) if loaded else heard
     if not force:
         keep_earlier_layer(request, open_source)
     if is_slow(request):

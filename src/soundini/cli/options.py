@@ -37,6 +37,7 @@ from soundini.models.store import SMALL_PACK
 
 if TYPE_CHECKING:
     from soundini.editing.request.default import Start
+    from soundini.editing.sounds import LoadedSound
 
 SHARED_SETTINGS = ("compute.", "output.", "joint.", "mattes")
 """Prefixes of the settings that all sounds of an edit share."""
@@ -75,6 +76,7 @@ def _make_flags_class(name: str, settings: dict[str, str]) -> type:
 
 
 if TYPE_CHECKING:
+    from soundini.editing.sounds import LoadedSound
 
     class MaskFlags: ...
 
@@ -300,10 +302,10 @@ class EditOptions:
                 raise ConfigError("name a sound after --and, such as: --and --sound rain.wav")
         return {"recipe": recipe, "also": sounds}
 
-    def decide(self, request: EditRequest) -> EditRequest:
+    def decide(self, request: EditRequest, loaded: list[LoadedSound] | None = None) -> EditRequest:
         """Choose whether each sound is drawn, painted or sampled, and offer to download what that needs.
 
-        A recorded edit keeps these *ways*, unless an option changes what they depend on.
+        A recorded edit keeps these *ways*, unless an option changes what they depend on. For ``loaded``, see ``choose_ways``.
         """
         with no_collection():
             from soundini.editing.overview import Overview
@@ -317,15 +319,21 @@ class EditOptions:
             if start.is_default and request.models != start.models:  # it was downloaded just now
                 request = self.request(request.output, request.layer)
             offer = None if start.fallback else offer_clip
-            request = choose_ways(request, any_models=start.any_models, offer=offer)
+            request = choose_ways(request, any_models=start.any_models, offer=offer, loaded=loaded)
         refuse_unread(request)
         if request.models == SMALL_PACK:
             require_method(None if request.prior else offer_method)  # offered with the prior
         return request
 
-    def announce(self, request: EditRequest, width: int = LABEL_WIDTH) -> EditRequest:
+    def announce(
+        self,
+        request: EditRequest,
+        loaded: list[LoadedSound] | None = None,
+        *,
+        width: int = LABEL_WIDTH,
+    ) -> EditRequest:
         """Decide the ways, and print them."""
-        request = self.decide(request)
+        request = self.decide(request, loaded)
         print_way(request, width=width, fallback=self._start.here().fallback)
         return request
 

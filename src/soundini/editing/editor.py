@@ -21,7 +21,7 @@ from soundini.editing.arguments import CALLER, EditWarning, checked
 from soundini.editing.arrays import array_clip, chosen_request, placed_sound
 from soundini.editing.edit import run_passes
 from soundini.editing.files import prepare_edit, run_edit
-from soundini.editing.inputs import check_names, planning
+from soundini.editing.inputs import Reading, check_names, planning
 from soundini.editing.models import load_with_objects
 from soundini.editing.request.default import Asked, start_of
 from soundini.editing.request.edit import (
@@ -529,11 +529,12 @@ def edit_file(
         also=tuple(_added_sound(recipe_of_next_sound(first.recipe), **more) for more in also),
     )
     keep_earlier_layer(request, open_source)
-    request = choose_ways(request, any_models=begin.any_models)
+    loaded: list[LoadedSound] = []
+    request = choose_ways(request, any_models=begin.any_models, loaded=loaded)
     if begin.fallback:
         warnings.warn(str(begin.fallback), EditWarning, stacklevel=CALLER)
     pack = load_with_objects(request, None if is_named else prior, encoder) if has_objects else None
-    for event in run_edit(prepare_edit(request, pack, tuple(terms))):
+    for event in run_edit(prepare_edit(request, pack, tuple(terms), Reading(sounds=loaded))):
         for note in event.warnings if isinstance(event, FileDone) else ():
             warnings.warn(str(note), EditWarning, stacklevel=CALLER)
     return sidecar_path(request.output)

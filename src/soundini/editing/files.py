@@ -38,7 +38,10 @@ if TYPE_CHECKING:
 
 
 def prepare_edit(
-    request: EditRequest, pack: Pack | None = None, terms: tuple[UserTerm, ...] = ()
+    request: EditRequest,
+    pack: Pack | None = None,
+    terms: tuple[UserTerm, ...] = (),
+    reading: Reading | None = None,
 ) -> FileEdit:
     """Check every input and plan the edit, before anything is computed or written.
 
@@ -49,7 +52,7 @@ def prepare_edit(
     Raises:
         SoundiniError: an input is missing, damaged, or of the wrong kind.
     """
-    return finish(preparing_edit(request, pack, terms=terms))
+    return finish(preparing_edit(request, pack, reading=reading, terms=terms))
 
 
 def preparing_edit(

@@ -5,6 +5,7 @@ other has to be sampled with CLIP. ``single`` is the request for one of the edit
 """
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 from soundini.config.recipe import Recipe
 from soundini.editing.models import load_listener
@@ -32,6 +33,7 @@ from soundini.editing.request.starting import (
     named_models,
 )
 from soundini.editing.request.unread import refuse_unread
+from soundini.editing.sounds import LoadedSound
 from soundini.errors import ConfigError, ModelError, Option
 from soundini.models.config import EMBEDDED
 from soundini.models.ready import READY_PACK, find_ready
@@ -43,7 +45,12 @@ from soundini.sound.track.passages import Passage, passages
 
 
 def choose_ways(
-    request: EditRequest, *, any_models: bool = True, hears: bool = True, offer: Offer | None = None
+    request: EditRequest,
+    *,
+    any_models: bool = True,
+    hears: bool = True,
+    offer: Offer | None = None,
+    loaded: list[LoadedSound] | None = None,
 ) -> EditRequest:
     """Return a request with the models and settings that do what it asks for. ``way_of`` reads the decision from it.
 
@@ -54,6 +61,7 @@ def choose_ways(
     Args:
         any_models: whether the models may change. If not, nothing is heard, and what they cannot do is refused.
         hears: whether the sounds are files that may be heard. If not, only what is named counts.
+        loaded: receives the sounds if they were heard and will be drawn, so that the edit need not hear them again.
 
     Raises:
         SoundiniError: two options contradict each other, an input cannot be used, or CLIP is missing and nothing can be drawn.
@@ -76,7 +84,8 @@ def choose_ways(
         ways = [_way_beside_material(single) for single in request.each]
     elif "paper" in ways:
         return request
-    heard = _heard_passages(request, ways) if hears else [[] for _ in ways]
+    sounds = _hear(request, ways) if hears and None in ways else []
+    heard = [passages(x.track) if x.track else [] for x in sounds] or [[] for _ in ways]
     named = [single for single, way in zip(request.each, ways, strict=True) if way == "material"]
     undrawn = [
         single
@@ -85,6 +94,9 @@ def choose_ways(
     ]
     if not named and not undrawn:
         refuse_unread(request)  # before the settings of sampling are left behind
+        has_text = any(recipe.guidance.words for recipe in recipes)  # a text changes what is heard
+        if loaded is not None and request.models == EMBEDDED and not has_text:
+            loaded += sounds
         return (
             _with_models(EMBEDDED, request, ways, heard)
             if request.models in PRESET_PACKS
@@ -190,16 +202,15 @@ def _depends_on_sound(single: EditRequest) -> bool:
     return not recipe.sound.heard_as or says_undrawn(recipe.sound)
 
 
-def _heard_passages(request: EditRequest, ways: Sequence[Way | None]) -> list[list[Passage]]:
-    """Return the passages of each sound that decides its way, and none of the others."""
-    if None not in ways:
-        return [[] for _ in ways]
-    sounds = zip(request.recipes, ways, Overview.of(request).sounds(), strict=True)
-    listener = load_listener(EMBEDDED, request.listener)
-    return [
-        [] if way else passages(listen(sound, listener, recipe.sound.heard_as))
-        for recipe, way, (sound, _) in sounds
-    ]
+def _hear(request: EditRequest, ways: Sequence[Way | None]) -> list[LoadedSound]:
+    """Load all sounds, and classify those that decide their own way."""
+    overview, listener = Overview.of(request), load_listener(EMBEDDED, request.listener)
+    sounds = overview.load()
+    for number, recipe in enumerate(request.recipes):
+        if ways[number] is None:
+            track = listen(sounds[number].along(overview.edges), listener, recipe.sound.heard_as)
+            sounds[number] = replace(sounds[number], track=track)
+    return sounds
 
 
 def _needs_material(heard: Sequence[Passage]) -> bool:

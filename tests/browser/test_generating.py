@@ -85,7 +85,6 @@ def test_four_clicks_give_a_film_by_the_papers_method(arrive, field, media, axe,
     assert visitor.trouble == []
 
 
-@pytest.mark.exhaustive
 def test_late_events_do_not_set_the_progress_back(arrive, server, field, media):
     visitor = arrive().bring((field, media[1])).set(*TINY)
     page, streams = visitor.page, []
@@ -262,8 +261,7 @@ def a_failed_take_says_why_after_a_reload(visitor):
     visitor.page.unroute_all(behavior="ignoreErrors")
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("screen", SCREENS)
+@pytest.mark.parametrize("screen", [extra("desktop"), "phone"])
 def test_no_hint_covers_the_handle_of_the_wipe(arrive, long_clip, screen):
     visitor = arrive(screen).bring(long_clip)
     bar_is_placed(visitor)
@@ -279,7 +277,6 @@ def test_no_hint_covers_the_handle_of_the_wipe(arrive, long_clip, screen):
     assert not tip.is_visible()
 
 
-@pytest.mark.exhaustive
 def test_the_first_bar_follows_the_sound_until_it_is_moved(arrive, long_clip, tmp_path):
     fire = load_sound(long_clip[1]).samples
     late = make.write_sound(tmp_path / "late.wav", np.hstack([0.02 * fire, fire]), 44_100)
@@ -300,7 +297,6 @@ def test_the_first_bar_follows_the_sound_until_it_is_moved(arrive, long_clip, tm
     assert span[0] == 1
 
 
-@pytest.mark.exhaustive
 def test_a_stored_part_keeps_its_take_until_the_whole_clip_is_asked_for(arrive, long_clip):
     visitor = arrive().bring(long_clip).set(*TINY)
     page = visitor.page
@@ -353,7 +349,6 @@ def test_an_unsure_sound_is_corrected_beside_generate(arrive, field, media):
     assert visitor.trouble == []
 
 
-@pytest.mark.exhaustive
 def test_a_silent_part_is_not_generated(arrive, field, tmp_path):
     late = np.pad(np.random.default_rng(0).uniform(-0.6, 0.6, (1, 16_000)), ((0, 0), (48_000, 0)))
     sound = make.write_sound(tmp_path / "late.wav", late.astype(np.float32), 16_000)
@@ -366,7 +361,6 @@ def test_a_silent_part_is_not_generated(arrive, field, tmp_path):
     assert visitor.jobs() == []
 
 
-@pytest.mark.exhaustive
 def test_a_quiet_opening_is_moved_by_a_button_and_only_then(arrive, field, tmp_path):
     swell = np.random.default_rng(0).uniform(-0.6, 0.6, (1, 80_000)).astype(np.float32)
     swell[:, :48_000] *= 0.05
@@ -390,7 +384,6 @@ def test_generate_asks_for_all_of_its_models(visit, field, media):
     assert visitor.jobs() == []
 
 
-@pytest.mark.exhaustive
 def test_a_stored_project_of_keyframes_runs_by_the_papers_method(arrive, field, media):
     visitor = arrive().bring((field, media[1])).set(*TINY)
     page = visitor.page
@@ -403,7 +396,6 @@ def test_a_stored_project_of_keyframes_runs_by_the_papers_method(arrive, field, 
     assert visitor.trouble == []
 
 
-@pytest.mark.exhaustive
 def test_an_instant_effect_stays_instant_unless_a_typed_method_says_otherwise(arrive, field, media):
     visitor = arrive().bring((field, media[1]))
     visitor.pick("rain")
@@ -425,7 +417,6 @@ def test_an_instant_effect_stays_instant_unless_a_typed_method_says_otherwise(ar
     assert visitor.trouble == []
 
 
-@pytest.mark.exhaustive
 def test_an_object_is_followed_only_from_its_click_to_the_bar(arrive, long_clip):
     visitor = arrive().bring(long_clip)
     bar_is_placed(visitor)

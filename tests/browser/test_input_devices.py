@@ -104,7 +104,6 @@ def test_the_bar_is_trimmed_with_the_mouse_and_played(visit, media):
     assert visitor.trouble == []
 
 
-@pytest.mark.exhaustive
 def test_a_phone_plays_any_film(visit, media, axe, tmp_path):
     """The video has an odd size, which phones do not play as it is, and stands upright."""
     visitor = visit(viewport={"width": 390, "height": 844})

@@ -101,7 +101,6 @@ def test_a_sound_comes_first_and_the_page_asks_for_a_video(visit, media, axe, sc
     assert not visitor.page.locator(".notice").is_visible()
 
 
-@pytest.mark.exhaustive
 def test_an_export_needs_only_its_clip_if_its_sound_was_synthetic(visit, media, tmp_path):
     author, other = visit(), visit()
     author.choose("video", media[0])
@@ -131,7 +130,6 @@ def test_a_pale_picture_is_asked_about_and_a_mask_waits_for_its_clip(visit, medi
     assert download.value.suggested_filename.endswith("synthetic.png")
 
 
-@pytest.mark.exhaustive
 def test_wrong_files_are_named_and_the_right_ones_still_bring_the_edit_back(visit, files):
     visitor = visit()
     for path in (files["export"], *files["other"]):
@@ -144,14 +142,12 @@ def test_wrong_files_are_named_and_the_right_ones_still_bring_the_edit_back(visi
     assert visitor.page.evaluate(EDIT) == [files["clip"].name, "fire.wav", "rain", 0.5, 1, 0, None]
 
 
-@pytest.mark.exhaustive
 def test_a_second_sound_is_said_to_get_a_bar(visit, files, media):
     visitor = visit().bring(media)
     visitor.drop(files["other"][1], onto=".pill[data-kind=video]")
     told(visitor, "rain.wav got a bar of its own")
 
 
-@pytest.mark.exhaustive
 def test_the_silence_before_a_sound_is_skipped_on_the_timeline(visit, media, tmp_path):
     samples = np.hstack([np.zeros((1, 88_200), np.float32), shower(2.0).samples[:1]])
     visitor = visit().bring((media[0], make.write_sound(tmp_path / "late.wav", samples, 44_100)))

@@ -107,7 +107,6 @@ def test_one_passage_is_corrected_and_the_other_stays(visitor, screen, axe):
     assert page.evaluate(BEYOND) == visitor.faults(axe) == []
 
 
-@pytest.mark.exhaustive
 def test_a_choice_waits_for_the_plan_that_it_refers_to(visitor):
     page, held = visitor.page, []
     page.get_by_label("End of the bar").press("Shift+ArrowLeft")
@@ -170,7 +169,6 @@ def test_one_picker_has_pictures_effects_and_materials(visitor, axe):
     assert visitor.jobs() == []
 
 
-@pytest.mark.exhaustive
 def test_an_instant_effect_is_the_same_in_the_card_the_sketch_and_the_take(visitor):
     page = visitor.set(*TINY).page
     visitor.go_to(6)
@@ -195,7 +193,6 @@ def test_an_instant_effect_is_the_same_in_the_card_the_sketch_and_the_take(visit
     visitor.drawn()
 
 
-@pytest.mark.exhaustive
 def test_the_outline_of_a_background_leaves_out_animals_by_the_mattes_of_the_take(visitor):
     def as_backdrop(route):
         route.fulfill(json=[x | {"region": "background"} for x in route.fetch().json()])
@@ -209,7 +206,6 @@ def test_the_outline_of_a_background_leaves_out_animals_by_the_mattes_of_the_tak
     page.unroute_all(behavior="ignoreErrors")
 
 
-@pytest.mark.exhaustive
 def test_words_paint_one_passage(visitor):
     page = visitor.set(*TINY).page
     search(visitor, 6, "blue tulips")
@@ -265,7 +261,6 @@ def test_a_take_is_repaired_without_sampling_and_keeps_its_name(visitor, server)
     assert "variant" not in page.locator(".gallery").inner_text()
 
 
-@pytest.mark.exhaustive
 def test_a_take_waits_for_its_frames_and_shows_its_warnings(visitor):
     page, held = visitor.set(*TINY, "sound.offset=-0.6").page, []
     page.route(re.compile(r"/plays\?.*job=\w"), lambda route: held.append(route))

@@ -101,7 +101,6 @@ def busy():
         process.kill()
 
 
-@pytest.mark.exhaustive
 def test_frames_are_shown_in_order_while_another_program_works(busy, film):
     """Also after a change while it plays."""
     film.page.evaluate(NOTE_FRAMES)

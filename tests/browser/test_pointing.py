@@ -98,7 +98,6 @@ def test_a_sound_that_no_effect_draws_leads_to_the_picker(visit, media):
     assert visitor.trouble == []
 
 
-@pytest.mark.exhaustive
 def test_a_stored_project_plays_the_material_that_was_sampled_for_it(visit, server, media):
     visitor = visit().bring(media).set("sampling.steps=2", *BRIEF)
     page, draft = visitor.page, visitor.page.evaluate(DRAFT)

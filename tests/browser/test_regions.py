@@ -218,7 +218,6 @@ def no_hint_resizes_the_picture(visitor):
     visitor.click("Cancel")
 
 
-@pytest.mark.exhaustive
 def test_a_generated_surface_is_repaired_and_then_shortened_without_sampling(visit, server, clip):
     path, source = clip
     visitor = visit(has_torch=True)
@@ -244,8 +243,7 @@ def test_a_generated_surface_is_repaired_and_then_shortened_without_sampling(vis
     assert visitor.trouble == []
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("screen", SCREENS)
+@pytest.mark.parametrize("screen", [extra("desktop"), "phone"])
 def test_a_repair_shows_at_once_and_changes_only_what_it_protects(visit, server, clip, screen):
     path, source = clip
     visitor, held, followed = visit(has_torch=True, **SCREENS[screen]), [], []
@@ -308,7 +306,6 @@ def test_the_paused_picture_says_what_to_do_and_a_click_always_asks(visit, clip)
     page.get_by_text("The file ends early").wait_for()
 
 
-@pytest.mark.exhaustive
 def test_fine_mattes_are_offered_and_a_click_keeps_from_every_bar(visit, clip):
     path, source = clip
     visitor = visit()
@@ -360,7 +357,6 @@ def test_the_box_of_a_fire_is_its_region_and_follows_what_is_kept(visit, clip):
     page.get_by_text("What you kept hides the effect").wait_for()
 
 
-@pytest.mark.exhaustive
 def test_long_first_waits_are_explained_and_space_pauses_after_a_click(visit, clip):
     visitor = visit()
     page = visitor.page

@@ -99,7 +99,6 @@ def test_two_sounds_have_two_places(visit, media, tmp_path):
     assert visitor.trouble == []
 
 
-@pytest.mark.exhaustive
 def test_sounds_that_arrive_before_their_video_are_all_kept(visit, media, tmp_path):
     second = tmp_path / "second.wav"
     second.write_bytes(media[1].read_bytes())
@@ -135,7 +134,6 @@ def test_what_is_dropped_and_not_used_is_named(visit, media, tmp_path):
     assert visitor.trouble == []
 
 
-@pytest.mark.exhaustive
 def test_an_offer_to_undo_goes_when_something_else_was_done(visit, media):
     visitor = visit()
     visitor.choose("video", media[0])

@@ -220,7 +220,6 @@ def test_a_ball_burns_is_lost_and_is_shown_again(visit, screen, axe, tmp_path):
     assert downloads == []
 
 
-@pytest.mark.exhaustive
 def test_a_change_to_a_look_alike_is_marked_on_the_bar(visit, tmp_path):
     """One of two balls goes, and the other is taken for it."""
     frames = np.stack([make.texture(96, 160, 0) * (0.2, 0.5, 0.6)] * 10).astype(np.uint8)

@@ -153,7 +153,6 @@ def test_a_recipe_of_the_command_line_comes_back(visit, media, tmp_path):
     assert visitor.trouble == []
 
 
-@pytest.mark.exhaustive
 def test_a_saved_edit_brings_its_recipe_and_mask_to_another_browser(visit, media, tmp_path):
     visitor = visit().bring(media).set("sound.gain=0.9").paint(*STROKE)
     visitor.save("film")

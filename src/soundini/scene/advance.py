@@ -1,8 +1,8 @@
-"""Measure how a camera travels forwards over level ground, so that what is placed there can pass with the road.
+"""Measure a camera's forward travel (its *advance*) over level ground, so that effects placed there can move with the road.
 
-A smooth road looks the same in every frame, so most of its tracked corners seem to stand still. The few that move, on marks and
-verges, are pooled over several frames. They give the focus of expansion and the speed, and so the motion of the whole ground.
-Points and moves are complex numbers in frame heights, as in :mod:`soundini.scene.matching`.
+A smooth road looks the same in every frame, so most of its tracked corners seem to stand still. The few that move, on markings
+and verges, are pooled over several frames. They give the focus of expansion and the speed, and so the whole ground's motion.
+Points are complex numbers in frame heights, and a *match* holds the tracks between two frames (:mod:`soundini.scene.matching`).
 """
 
 from collections.abc import Callable, Sequence
@@ -14,24 +14,24 @@ from soundini.base.runs import runs
 from soundini.scene.matching import Match, Motion, agreement
 
 _POOLED_FRAMES = 16
-"""Frames that share one focus and one speed."""
+"""Number of frames that are fitted with one focus and one speed."""
 _MIN_PARALLAX = 0.005
-"""Move against the background from which a point counts as moving."""
+"""Minimum displacement, relative to the background, for a point to be treated as moving."""
 _MIN_MOVING_POINTS = 2
 _TOLERANCE = 0.002
-"""Distance from the ground's motion at which a point has half its weight."""
+"""Error against the fitted ground motion at which a point's weight falls to a half."""
 _RELATIVE_TOLERANCE = 0.25
-"""Fraction of the point's move that is added to that distance."""
+"""The tolerance grows by this fraction of the point's displacement."""
 _HYPOTHESES = 96
-"""Pairs of points whose focus and speed are tried."""
+"""Number of RANSAC hypotheses. Each is a focus and a speed computed from a pair of points."""
 _MIN_SPEED = 0.08
-"""A walking camera is slower. Its ground is not blurred, so the tracked points there follow it better."""
+"""Slower travel, such as walking, is ignored. The ground is then sharp, so ordinary point tracking follows it better."""
 _WEAK_SUPPORT = 0.04
-"""Share of agreeing points with which an advance continues from neighbouring frames."""
+"""Minimum inlier fraction for extending an advance from neighbouring frames (the lower threshold of a hysteresis)."""
 _STRONG_SUPPORT = 0.12
-"""Share that some frames of each advance must reach."""
+"""Inlier fraction that each advance must reach in at least some frames (the upper threshold)."""
 _MAX_APPROACH = 0.5
-"""Fraction of its distance by which a point may come nearer in one frame. So it never gets behind the camera."""
+"""Maximum fraction of its distance that a point may approach per frame, so that it never passes behind the camera."""
 
 
 @dataclass(frozen=True)
@@ -39,10 +39,10 @@ class Advance:
     """The motion of level ground from one frame to the next.
 
     Args:
-        focus: of expansion, which lies on the horizon.
-        speed: fraction of its distance by which the ground one frame height below the focus comes nearer. It is negative
+        focus: the focus of expansion, which lies on the horizon.
+        speed: relative decrease in distance per frame, for ground that lies one frame height below the focus. Negative
             if the camera moves backwards.
-        turn: what the camera's rotation adds.
+        turn: the additional motion caused by the camera's rotation.
     """
 
     focus: complex
@@ -50,14 +50,14 @@ class Advance:
     turn: Motion
 
     def at(self, point: complex) -> tuple[complex, float]:
-        """Return the move of the ground at a point, and the share by which things grow there."""
+        """Return the displacement of the ground at a point, and the relative increase in scale there."""
         growth = float(_growth(np.array(point - self.focus), self.speed))
         return complex(self.turn.at(point)) + growth * (point - self.focus), growth
 
     def flows(self, points: np.ndarray) -> np.ndarray:
-        """Return the moves of the ground at some points to the next frame, and those back from there, ``[2, ...]``."""
+        """Return the forward and the backward flow of the ground at some points, ``[2, ...]``."""
         away, turn = points - self.focus, self.turn.at(points)
-        return np.stack([way * turn + _growth(away, way * self.speed) * away for way in (1, -1)])
+        return np.stack([sign * turn + _growth(away, sign * self.speed) * away for sign in (1, -1)])
 
 
 def find_advances(
@@ -66,13 +66,13 @@ def find_advances(
     """Return the advance in each match of a shot, or None where there is no clear one.
 
     Args:
-        weigh: returns how much each track of a match counts, with 0 for what moves by itself. It may be slow, and is only
+        weigh: given a match's index, returns a weight per track, which is 0 on moving objects. It may be slow, and is only
             called where the tracks look like an advance.
     """
     if not matches:
         return []
     spans = np.array_split(np.arange(len(matches)), max(1, round(len(matches) / _POOLED_FRAMES)))
-    pools = [_Pool([matches[frame] for frame in span]) for span in spans]
+    pools = [_TrackPool([matches[frame] for frame in span]) for span in spans]
     fits = [pool.fit() for pool in pools]
     support = np.array([p.support(*fit) if fit else 0 for p, fit in zip(pools, fits, strict=True)])
     advances: list[Advance | None] = [None] * len(matches)
@@ -91,7 +91,7 @@ def find_advances(
     return advances
 
 
-class _Pool:
+class _TrackPool:
     """The tracks of successive matches.
 
     Attributes:
@@ -111,18 +111,18 @@ class _Pool:
         self.moving = np.bincount(frames[self._movers], minlength=len(matches))
 
     def fit(self) -> tuple[complex, float] | None:
-        """Return the focus and the speed that most moving points agree with, or None if they are too few or too slow."""
+        """Fit the focus and the speed to the moving points. Return None if too few points move, or if the speed is too low."""
         if self.moving.mean() < _MIN_MOVING_POINTS:
             return None
         movers = self._movers[np.real(self._points[self._movers]).argsort()]
         tried = movers[np.arange(_HYPOTHESES) * len(movers) // _HYPOTHESES]
         points, moves = self._points[tried], self._parallax[tried]
         others, across = np.roll(points, _HYPOTHESES // 2), np.roll(moves, _HYPOTHESES // 2).conj()
-        # The focus is where the moves of two points cross, this many moves behind the first.
+        # The focus is where the motion vectors of two points intersect, `steps` vector lengths behind the first point.
         steps = np.imag((points - others) * across) / (np.imag(moves * across) + 1e-12)
         foci = points - steps * moves
         speeds = 1 / ((steps + 1) * np.imag(points - foci) + 1e-12)
-        # Points that slip along a line move too little, so long moves count more.
+        # Points that slide along a line underestimate the motion, so larger displacements get more weight.
         weights = self._confidence * np.abs(self._parallax) / _MIN_PARALLAX
         agrees = agreement(self._errors(tried, foci[:, None], speeds[:, None]), 1)
         best = (agrees @ weights[tried]).argmax()
@@ -138,7 +138,7 @@ class _Pool:
         return (focus, speed) if abs(speed) >= _MIN_SPEED else None
 
     def support(self, focus: complex, speed: float, weights: np.ndarray | None = None) -> float:
-        """Return the share of the points that move as an advance predicts, on the worse side of its focus.
+        """Return the fraction of points that move as predicted, computed left and right of the focus, whichever is lower.
 
         Ground streams apart on both sides, unlike a figure that passes, or the ground beside a camera that travels sideways.
         """
@@ -153,13 +153,13 @@ class _Pool:
     def _errors(
         self, tracks: np.ndarray | slice, focus: np.ndarray | complex, speed: np.ndarray | float
     ) -> np.ndarray:
-        """Return how far some tracks are from the motion of the ground, in multiples of their tolerance."""
+        """Return the residuals of some tracks against the ground's motion, in multiples of their tolerance."""
         rays = self._points[tracks] - focus
         expected = (_growth(rays, speed) - self._zoom[tracks]) * rays
         return (self._parallax[tracks] - expected) / self._tolerance[tracks]
 
 
 def _growth(rays: np.ndarray, speed: np.ndarray | float) -> np.ndarray:
-    """Return the share by which the ground grows at some offsets from the focus."""
+    """Return the relative increase in the ground's scale per frame, at some offsets from the focus."""
     nearer = np.minimum(speed * np.maximum(np.imag(rays), 0), _MAX_APPROACH)
     return nearer / (1 - nearer)

@@ -1,7 +1,7 @@
 """Divide a video into shots while it is read, and measure the camera's motion in each.
 
-A *break* is a frame that does not follow from the one before, because little of its texture is found again: its *likeness* is
-low. A break is a cut unless it is part of a fast movement, or the earlier scene comes back, as it does after a flash.
+The *likeness* of two frames is the fraction of their texture that can be tracked. A *break* is a frame with a low likeness to
+the previous frame. A break is a cut unless it is part of a fast movement, or the earlier scene returns, as after a flash.
 """
 
 from collections import deque
@@ -22,7 +22,7 @@ from soundini.scene.postproduction import find_overlays
 from soundini.scene.shot import ShotFootage, analyse_shots
 
 VIEW_STEP = 8
-"""Frames from one small copy that a shot keeps to the next."""
+"""Interval in frames between the small JPEG copies that are kept of each shot."""
 VIEW_SIDE = 480
 """Longer side of those copies, in pixels."""
 JPEG = cv2.IMWRITE_JPEG_QUALITY, 95
@@ -30,33 +30,33 @@ JPEG = cv2.IMWRITE_JPEG_QUALITY, 95
 _LOST_LIKENESS = 0.12
 """Likeness below which two frames have nothing in common."""
 _USUAL_FRAMES = 6
-"""Frames over which the usual likeness is measured."""
+"""Number of frames over which the usual (baseline) likeness is measured."""
 _BREAK_LIKENESS = 0.7
-"""Fraction of the usual likeness below which a frame may be a break."""
+"""A frame may be a break if its likeness falls below this fraction of the usual likeness."""
 _UNCOVERED_LIKENESS = 0.9
-"""Fraction of the usual likeness from which nothing has begun to cover the scene."""
+"""A frame is treated as unoccluded if its likeness reaches this fraction of the usual likeness."""
 _NEIGHBOUR_FRAMES = 3
-"""Frames on each side with which a change of colours is compared. Converted frame rates drop every third or so."""
+"""Frames on each side that a colour change is compared with. Frame rate conversion drops about every third frame."""
 _BREAK_CHANGE_FACTOR = 1.3
-"""Factor by which a break changes the colours more than its neighbours do."""
+"""Minimum ratio between the colour change at a break and that of the preceding frames."""
 _MIN_CUT_CHANGE = 0.15
-"""Change of colours at a cut, relative to the contrast."""
+"""Minimum colour change at a cut, relative to the contrast."""
 _CUT_CHANGE_FACTOR = 1.5
-"""How much more a cut changes the colours than its neighbours do, for each unit of the usual likeness that is left."""
+"""A cut changes the colours at least ``1 + factor * likeness / usual likeness`` times as much as its neighbours do."""
 _MIN_RETURN_LIKENESS = 0.3
 _MAX_HIDDEN_FRAMES = 12
-"""A scene that comes back later is another shot. Blank frames do not count."""
+"""A scene that returns after more frames than this is a new shot. Blank frames are not counted."""
 _MIN_SHOT_FRAMES = 6
-"""So many frames without a break are a shot, even if the scene before them comes back."""
+"""This many frames without a break form a shot of their own, even if the previous scene then returns."""
 
 _COVERED_SHARE = 0.5
-"""The background counts as covered when its visible share falls below this fraction of its recent peak."""
+"""The background is treated as occluded when its visible fraction falls below this multiple of its recent peak."""
 _PEAK_DECAY = 0.995
-"""Factor on that peak in each frame."""
+"""Decay factor of that peak, per frame."""
 _MAX_COVERED_FRAMES = 90
 _SEARCH_STEP_FRAMES = 4
 _MAX_DRIFT = 0.05
-"""Error of the camera's path, in frame heights, from which the tracker must have followed something else."""
+"""Maximum error of the camera's path, in frame heights. A larger error means that the tracker followed the occluder."""
 
 
 @dataclass
@@ -64,8 +64,8 @@ class _Step:
     """A frame, compared with the one before.
 
     Args:
-        change: of the colours, relative to the contrast.
-        is_break: whether the frame does not follow from the one before.
+        change: the mean colour difference, relative to the contrast.
+        is_break: whether the frame is discontinuous with the previous frame.
         is_hidden: whether something hides the scene, which comes back later.
     """
 
@@ -78,13 +78,13 @@ class _Step:
 
 @dataclass
 class _Snapshot:
-    """An earlier frame with the tracker's state, by which its scene is looked for after a break or an occlusion.
+    """An earlier frame and the tracker's state at that time, used to recognise the scene after a break or an occlusion.
 
     Args:
-        needed_likeness: from which the scene is back.
-        waited: frames since the break that are not blank.
-        steady: how many of those are no break.
-        is_swept: whether something entered the frame gradually. That belongs to the scene, so no frame counts as hidden.
+        needed_likeness: minimum likeness for the scene to be recognised.
+        waited: number of non-blank frames since the break.
+        steady: how many of those frames are not breaks.
+        is_swept: whether an occluder entered gradually. It is then part of the scene, so no frame is marked as hidden.
     """
 
     number: int
@@ -114,13 +114,13 @@ class CameraPath:
         self._recent: deque[_Snapshot] = deque(maxlen=_NEIGHBOUR_FRAMES)
         self._interrupted: _Snapshot | None = None
         self._uncovered: _Snapshot | None = None
-        self._most_seen = 0.0
+        self._peak_visible = 0.0
         self._covered_since: int | None = None
         self._shots: list[ShotFootage] = []
 
     @classmethod
     def of(cls, shots: list[ShotFootage], pixel_aspect: float) -> CameraPath:
-        """Return the path through shots that are already analysed. No frame can be added to it."""
+        """Wrap shots that are already analysed. No frame can be added to the result."""
         camera = cls(pixel_aspect)
         camera._shots = shots
         return camera
@@ -197,8 +197,8 @@ class CameraPath:
         is_break = is_lost or (has_changed and match.likeness < _BREAK_LIKENESS * usual)
         if is_break and self._recent and self._interrupted is None:
             # Something that sweeps over the scene has already hidden a part of the last frames.
-            least = _UNCOVERED_LIKENESS * usual
-            clear = (x for x in self._recent if self._steps[x.number].match.likeness >= least)
+            minimum = _UNCOVERED_LIKENESS * usual
+            clear = (x for x in self._recent if self._steps[x.number].match.likeness >= minimum)
             self._interrupted = last = [self._recent[0], *clear][-1]
             last.is_swept, last.at_break = last is not self._recent[-1], small
             last.needed_likeness = max(_MIN_RETURN_LIKENESS, 0.4 * (match.likeness + usual))
@@ -208,7 +208,7 @@ class CameraPath:
         return _Step(match, small.is_blank, change, is_break)
 
     def _bridge_break(self, small: SmallFrame) -> None:
-        """Undo a break if the scene from before it is back. The camera is taken to have moved evenly meanwhile."""
+        """Undo a break if the earlier scene has returned. The camera's motion in between is interpolated linearly."""
         last = self._interrupted
         if last is None or small.is_blank or (apart := len(self) - 1 - last.number) < 2:
             return
@@ -217,7 +217,7 @@ class CameraPath:
         last.waited += 1
         last.steady += not self._steps[-1].is_break
         if match.likeness >= last.needed_likeness:
-            # After a jump cut the background is back too, but the figures stay where the break has put them.
+            # After a jump cut the background returns too, but the people stay in their new positions.
             is_jump = False
             if last.at_break and last.steady == apart - 1:
                 is_jump = 2 * small.change_from(last.at_break) < small.change_from(last.small)
@@ -234,13 +234,13 @@ class CameraPath:
 
     def _undo_occlusion(self, small: SmallFrame) -> None:
         """Find the background again after something large has passed, and remove the drift that this caused."""
-        number, last, seen = len(self) - 1, self._uncovered, self._background.seen
+        number, last, visible_share = len(self) - 1, self._uncovered, self._background.visible_share
         if last is None or self._covered_since is None:
-            self._most_seen *= _PEAK_DECAY
-            if seen >= _UNCOVERED_LIKENESS * self._most_seen:
-                self._most_seen = max(seen, self._most_seen)
+            self._peak_visible *= _PEAK_DECAY
+            if visible_share >= _UNCOVERED_LIKENESS * self._peak_visible:
+                self._peak_visible = max(visible_share, self._peak_visible)
                 self._uncovered = _Snapshot(number, small, copy(self._background))
-            elif seen < _COVERED_SHARE * self._most_seen:
+            elif visible_share < _COVERED_SHARE * self._peak_visible:
                 self._covered_since = number
             return
         if (number - self._covered_since) % _SEARCH_STEP_FRAMES:
@@ -250,17 +250,17 @@ class CameraPath:
         since = self._steps[last.number + 1 :]
         drift = abs(match.motion.shift - sum(step.match.motion.shift for step in since))
         is_cut = bool(_cuts(self._steps[last.number :]))
-        if background.seen >= RELIABLE_LIKENESS and drift > _MAX_DRIFT and not is_cut:
+        if background.visible_share >= RELIABLE_LIKENESS and drift > _MAX_DRIFT and not is_cut:
             for step in since:
                 step.match = Match(match.motion / len(since), step.match.likeness)
             self._background = background
         is_over = len(since) > (_MAX_HIDDEN_FRAMES if is_cut else _MAX_COVERED_FRAMES)
-        if is_over or background.seen >= _COVERED_SHARE * self._most_seen:
-            self._covered_since, self._most_seen = None, 0.0
+        if is_over or background.visible_share >= _COVERED_SHARE * self._peak_visible:
+            self._covered_since, self._peak_visible = None, 0.0
 
 
 def _with_blanks(steps: Sequence[_Step], is_blank: np.ndarray) -> list[_Step]:
-    """Return the steps with some more frames marked as blank, unless those are known to be hidden."""
+    """Return the steps with the frames in ``is_blank`` marked as blank, except for runs that are already marked as hidden."""
     steps = list(steps)
     for start, stop in runs(is_blank):
         if not any(step.is_hidden for step in steps[start:stop]):

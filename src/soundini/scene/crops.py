@@ -1,6 +1,6 @@
-"""Parse figures again in enlarged crops, where the parsers find the heads and legs that they miss in the whole frame.
+"""Segment figures (people, animals, vehicles) again in enlarged crops, to recover heads and legs missed in the whole frame.
 
-A *cell* is a pixel of a parser's output. A ``front`` is the probability of all figures together in each cell, ``[h, w]``.
+A *parser* is a semantic segmentation network. ``front`` is its foreground probability (all figures together), ``[h, w]``.
 """
 
 from collections.abc import Iterable, Sequence
@@ -18,19 +18,19 @@ from soundini.scene.parser import Parser, input_size
 from soundini.scene.parts import FOREGROUND, total_share
 
 MAX_CROPS = 3
-"""Crops of one frame. Neighbouring figures share a crop."""
+"""Maximum number of crops per frame. Neighbouring figures share a crop."""
 
 _MIN_FIGURE_SHARE = 0.02
-"""A figure with a smaller share of all figures gets no crop."""
+"""Minimum fraction of the total foreground area for a figure to get a crop."""
 _CROP_PIXELS = 240 * 240
-"""Input size of a frame's only crop. Several crops get fewer pixels each."""
-_MAX_PIXELS_PER_CELL = 6
+"""Input area in pixels if a frame has a single crop. Several crops get fewer pixels each."""
+_MAX_ZOOM = 6  # maximum input pixels per pixel of ``front``, along each axis
 _MAX_BOOST = 4.0
-"""Most that is added to the logits of a figure that the parser has nearly lost."""
+"""Maximum offset that is added to the logits of a figure that the parser has nearly lost."""
 _MIN_SOLID_SHARE = 0.65
-"""Of the cells whose logits are above ``-_MAX_BOOST``, a clearly seen figure covers more than this fraction."""
+"""A clearly detected figure covers more than this fraction of the pixels whose logits are above ``-_MAX_BOOST``."""
 _MIN_BOOSTED_PROBABILITY = 0.95
-"""A less certain figure would be boosted from frame to frame, and grow."""
+"""Only figures this certain in other frames are boosted. Otherwise boosts would accumulate, and the figure would grow."""
 _RIDGE_PENALTY = 0.003
 
 
@@ -38,8 +38,8 @@ class ParsedCrop:
     """The small parser's result for one box of an image.
 
     Args:
-        box: in cells.
-        shape: rows and columns of cells in the whole image.
+        box: the crop, in pixels of ``front``. The attribute ``cells`` holds the same box as slices.
+        shape: height and width of ``front`` for the whole image.
         pixels: approximate size at which the crop is parsed.
     """
 
@@ -52,7 +52,7 @@ class ParsedCrop:
         left, right = (round(x * image.shape[1] / shape[1]) for x in (box.x, box.right))
         top, left = max(0, min(top, bottom - 1)), max(0, min(left, right - 1))
         image = image[top : bottom or 1, left : right or 1]
-        pixels = min(pixels, _MAX_PIXELS_PER_CELL**2 * self.area)
+        pixels = min(pixels, _MAX_ZOOM**2 * self.area)
         self.image = shrink(image, input_size(image, pixels))
         parts, self.features = parser.parse_with_features(self.image)
         self.front = total_share(parts, *FOREGROUND)
@@ -99,14 +99,14 @@ class AdaptedParser:
     """The small parser, adapted to the figures of some crops by a logistic regression on its features.
 
     Args:
-        examples: crops of keyframes, each with the final front of its frame. They are read at the first call.
+        examples: crops of keyframes, each with the final ``front`` of its frame. They are consumed lazily.
     """
 
     def __init__(self, examples: Iterable[tuple[ParsedCrop, np.ndarray]]) -> None:
         self._examples = examples
 
     def __call__(self, crop: ParsedCrop) -> np.ndarray:
-        """Return the logit of the figures in each cell of a crop."""
+        """Return the foreground logits of a crop."""
         slopes, bias = self._fitted
         learned = np.tensordot(slopes, crop.features[: len(slopes)], 1) + bias
         return shrink(logit(crop.front, 0.01), crop.size) * 0.7 + shrink(learned, crop.size)
@@ -122,21 +122,21 @@ class AdaptedParser:
             columns.append(np.concatenate([small, features]).reshape(2 + len(features), -1))
         if not columns:
             return np.zeros(0, np.float32), 0.0
-        (offset, wanted), x = np.split(np.hstack(columns), [2])
+        (offset, targets), x = np.split(np.hstack(columns), [2])
         mean, deviation = x.mean(1), x.std(1) + 1e-3
         x = np.vstack([(x - mean[:, None]) / deviation[:, None], np.ones_like(offset)])
         weights = np.zeros(len(x), np.float32)
         for _ in range(5):  # Newton's method
             p = sigmoid(weights @ x + offset)
             hessian = (x * (p * (1 - p) + 0.01)) @ x.T / len(p) + _RIDGE_PENALTY * np.eye(len(x))
-            gradient = x @ (p - wanted) / len(p) + _RIDGE_PENALTY * weights
+            gradient = x @ (p - targets) / len(p) + _RIDGE_PENALTY * weights
             weights -= np.linalg.solve(hessian, gradient)
         slopes = weights[:-1] / deviation
         return slopes, weights[-1] - slopes @ mean
 
 
 def surround(front: np.ndarray) -> np.ndarray:
-    """Grow figures softly, by as much as the flow may misplace a limb."""
+    """Dilate and blur a foreground map, to cover the distance by which the optical flow may misplace a limb."""
     return cv2.blur(cv2.dilate(front, np.ones((9, 9), np.uint8)), (7, 7))
 
 
@@ -146,10 +146,10 @@ def paste_logits(
     logits: Sequence[np.ndarray],
     carried: Sequence[np.ndarray],
 ) -> np.ndarray:
-    """Blend the logits of some crops into a front.
+    """Blend the logits of some crops into the foreground probability of the whole frame.
 
     Args:
-        carried: the fronts that the flow brings from other frames. A figure that has lost half of their area is boosted.
+        carried: foreground maps warped here from other frames. A figure is boosted if it has lost half of the area it has there.
     """
     total, weights = np.zeros_like(front), np.zeros_like(front)
     for crop, found in zip(crops, logits, strict=True):

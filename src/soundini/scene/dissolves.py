@@ -11,17 +11,17 @@ import numpy as np
 from soundini.scene.postproduction import BLACK_LEVEL, BLANK_DEVIATION, NOISE_LEVELS, OVERLAY
 
 _TRIED_LENGTHS = (4, 6, 9, 13, 19, 27, 38, 54, 80)
-"""Distances between two frames that are tried as the ends of a dissolve."""
+"""Candidate lengths of a dissolve, in frames."""
 _MAX_END_CORRELATION = 0.3
-"""Ends whose detail correlates more show one scene, as when the light or the focus changes."""
+"""Maximum correlation between the detail of the two end frames. Above it, they show one scene whose light or focus changes."""
 _MAX_RESIDUAL = 0.45
-"""Difference of a frame from a mixture of the ends, relative to the difference between the ends. A pan gives 0.87."""
+"""Maximum difference of a frame from a mixture of the end frames, relative to their own difference. A pan gives 0.87."""
 _MAX_MIDDLE_OFFSET = 0.2
-"""Distance of the middle frame from an even mixture. At a cut it is 0.5."""
+"""Maximum deviation of the middle frame's mixing weight from 0.5. A hard cut deviates by 0.5."""
 _MAX_MIDDLE_DETAIL = 0.8
-"""Detail of the middle frame, relative to the geometric mean of the ends. A change of light gives at least 1."""
+"""Maximum detail of the middle frame, relative to the geometric mean of the end frames. A change of light gives at least 1."""
 _MAX_DETAIL_ERROR = 0.3
-"""Logarithm of the ratio between a frame's detail and that of the expected mixture."""
+"""Maximum absolute log ratio between a frame's detail and that of the expected mixture."""
 
 
 def find_dissolves(thumbnails: np.ndarray) -> list[range]:
@@ -44,7 +44,7 @@ def find_dissolves(thumbnails: np.ndarray) -> list[range]:
 
 
 def dissolved_shares(dissolves: Sequence[range], count: int) -> np.ndarray:
-    """Return the share of the next shot in each frame: 0 outside of dissolves, and a half where that shot begins."""
+    """Return the mixing weight of the incoming shot in each frame: 0 outside dissolves, and 0.5 where that shot begins."""
     shares = np.zeros(count, np.float32)
     for run in dissolves:
         shares[run.start : run.stop] = np.arange(1, len(run) + 1) / (len(run) + 1)
@@ -55,8 +55,8 @@ def _are_blank(images: np.ndarray) -> np.ndarray:
     """Return which frames are flat, or black or white apart from a logo or a caption. Mixing with such a frame is a fade."""
     levels = np.median(images, 1)
     marked = (np.abs(images - levels[:, None]) > NOISE_LEVELS).mean(1)
-    is_veil = (np.minimum(levels, 255 - levels) <= BLACK_LEVEL) & (marked <= OVERLAY)
-    return is_veil | (images.std(1) < BLANK_DEVIATION)
+    is_black_or_white = (np.minimum(levels, 255 - levels) <= BLACK_LEVEL) & (marked <= OVERLAY)
+    return is_black_or_white | (images.std(1) < BLANK_DEVIATION)
 
 
 def _candidates(
@@ -64,37 +64,37 @@ def _candidates(
 ) -> Iterator[tuple[float, int, int]]:
     """Yield a score and the two end frames of each possible dissolve. A lower score is better."""
     energy = np.square(detail).mean(1) + 1e-6
-    for apart in _TRIED_LENGTHS:
-        before, after, middle = energy[:-apart], energy[apart:], energy[apart // 2 :]
+    for length in _TRIED_LENGTHS:
+        before, after, middle = energy[:-length], energy[length:], energy[length // 2 :]
         usual = np.sqrt(before * after)
         dips = middle[: len(before)] / usual
-        shared = np.einsum("tn,tn->t", detail[:-apart], detail[apart:]) / detail.shape[1]
+        shared = np.einsum("tn,tn->t", detail[:-length], detail[length:]) / detail.shape[1]
         is_likely = (dips < _MAX_MIDDLE_DETAIL) & (shared < _MAX_END_CORRELATION * usual)
         for first in np.flatnonzero(is_likely).tolist():
-            span = slice(first, first + apart + 1)
+            span = slice(first, first + length + 1)
             shares, residuals = _as_mixtures(images[span])
-            is_halfway = abs(shares[apart // 2] - 0.5) < _MAX_MIDDLE_OFFSET
+            is_halfway = abs(shares[length // 2] - 0.5) < _MAX_MIDDLE_OFFSET
             expected = np.square(1 - shares) * before[first] + np.square(shares) * after[first]
             error = float(np.abs(np.log(energy[span] / expected)).max())
             is_mixture = residuals.max() < _MAX_RESIDUAL and error < _MAX_DETAIL_ERROR
             if is_halfway and is_mixture and not is_blank[span].any():
-                yield float(dips[first] + residuals.max()), first, first + apart
+                yield float(dips[first] + residuals.max()), first, first + length
 
 
 def _as_mixtures(images: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-    """Explain each frame as a mixture of the first and the last. Return the shares of the last, and the residuals."""
+    """Fit each frame as a mixture of the first and the last frame. Return the weights of the last frame, and the residuals."""
     centred = images - images.mean(1, keepdims=True)
-    moved, whole = centred - centred[0], centred[-1] - centred[0]
-    length = np.linalg.norm(whole) + 1e-6
-    shares = moved @ whole / length**2
-    return shares, np.linalg.norm(moved - shares[:, None] * whole, axis=1) / length
+    moved, total_change = centred - centred[0], centred[-1] - centred[0]
+    length = np.linalg.norm(total_change) + 1e-6
+    shares = moved @ total_change / length**2
+    return shares, np.linalg.norm(moved - shares[:, None] * total_change, axis=1) / length
 
 
 def _mixed_frames(images: np.ndarray, around: range) -> range:
     """Return the exact frames of a dissolve, given its rough extent."""
     first, stop = max(0, around.start - len(around) // 2), around.stop + len(around) // 2
-    whole = images[around[-1]] - images[around[0]]
-    speed = np.diff(images[first:stop], axis=0) @ whole
+    total_change = images[around[-1]] - images[around[0]]
+    speed = np.diff(images[first:stop], axis=0) @ total_change
     middle = (around[0] + around[-1]) // 2 - first
     inner = speed[middle - len(around) // 6 - 1 : middle + len(around) // 6 + 1]
     is_slow = speed < 0.5 * inner.mean()

@@ -10,10 +10,10 @@ from soundini.base.pixels import grey
 
 _DIM_HIGHLIGHTS = (60, 130)
 _RAISED_HIGHLIGHTS = (190, 130)
-"""The levels to which ``_DIM_HIGHLIGHTS`` are raised. A brighter image stays as it is."""
+"""Target levels for highlights at the two ``_DIM_HIGHLIGHTS``, interpolated in between. Brighter images are not changed."""
 _MAX_GAIN = 10.0
 _DARKNESS_GAIN_RAMP = (2.0, 4.0)
-"""Gains over which the darkness rises from 0 to 1. A dark image also loses the tint of its lamps, and its noise."""
+"""The darkness rises from 0 to 1 as the gain grows across this range. Dark images are also white-balanced and denoised."""
 _MAX_CHANNEL_GAIN_RATIO = 5.0
 _BACKDROP_LEVEL = 5
 _LAMP_LEVEL = 230
@@ -24,13 +24,13 @@ _CAST_RATIO_RAMP = (0.4, 0.6)
 _CAST_LUMINANCE_RAMP = (80, 105)
 """Luminance of the highlights. Most sunsets, lawns and seas are brighter."""
 _CAST_PEAK_RAMP = (80, 120)
-"""Peak of the weakest channel. A figure in white light before a coloured wall has a higher one."""
+"""Peak of the weakest channel. A figure in white light in front of a coloured wall has a higher peak."""
 
 _DARK_NOISE_LEVELS = 45
 _BLOTCH_RADIUS_PIXELS = 5
-"""Radius of the coloured noise of a dark image, in which DINOv2 loses heads."""
+"""Radius of the chroma noise in dark images. This noise makes DINOv2 miss heads."""
 _MAX_COLOUR_BLEED = 0.013
-"""Fraction of an image's longer side by which denoising may spread a colour."""
+"""Maximum distance that denoising may spread a colour, as a fraction of the image's longer side."""
 
 
 def brighten(image: np.ndarray) -> np.ndarray:
@@ -47,7 +47,7 @@ def brighten(image: np.ndarray) -> np.ndarray:
 
 
 def measure_darkness(image: np.ndarray) -> float:
-    """Return how much dim or coloured light still hides figures after :func:`brighten`, in [0, 1]."""
+    """Return the darkness in [0, 1]: how hard dim or coloured light makes it to detect people, even after :func:`brighten`."""
     return _measure_light(image)[2]
 
 
@@ -66,7 +66,7 @@ def _measure_light(image: np.ndarray) -> tuple[np.ndarray, float, float]:
 
 
 def _measure_cast(colours: np.ndarray, white: np.ndarray) -> float:
-    """Return the confidence that some pixels are in dim, coloured light, given their highlights."""
+    """Return the confidence, in [0, 1], that some pixels are lit by dim, coloured light, given their highlights."""
     if (ratio := white.min() / white.max()) >= _CAST_RATIO_RAMP[1]:
         return 0.0
     peak = np.quantile(colours[colours.min(1) < _LAMP_LEVEL, white.argmin()], 0.995)

@@ -10,18 +10,18 @@ import cv2
 import numpy as np
 
 FIGURE_SHARE = 0.15
-"""Probability of a person, an animal or a vehicle above which a pixel belongs to a figure."""
+"""Foreground probability above which a pixel belongs to a figure."""
 MIN_FIGURE_CELLS = 4
-"""Area of the smallest figure, in pixels of the parser's output."""
+"""Minimum area of a figure, in pixels of the scene parser's output."""
 THING = "other"
-"""The :attr:`Figure.exact_part` of something that stands on the ground and is no person, animal or vehicle."""
+"""The :attr:`Figure.exact_part` of something that stands on the ground and is not a person, animal or vehicle."""
 
 _RECENCY_DECAY = 0.85
-"""Factor in each frame on the weight of the place where a figure was last seen."""
+"""Decay per frame of the weight of the pixels where a figure was last seen."""
 _MIN_OVERLAP = 0.05
-"""Fraction of a figure that must cover the place of an earlier figure to get its identity."""
+"""Minimum fraction of a figure that must overlap an earlier figure to inherit its id."""
 _FOOT_SMOOTHING = 0.4
-"""Fraction of the way to its lowest row that a figure's depth moves in one frame. Steps and missed legs average out."""
+"""Rate of the moving average of a figure's lowest row. It smooths out footsteps and undetected legs."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -32,7 +32,7 @@ class Figure:
         id: the same in all frames of the shot.
         alpha: ``[h, w]`` in [0, 1], of any size.
         foot: the row on which the figure stands, in frame heights. A larger value is nearer.
-        exact_part: the name of its part, such as ``person``, if ``alpha`` is an exact matte. Empty for the parser's rough one.
+        exact_part: its class, such as ``person``, if ``alpha`` comes from SAM or the user. Empty for the parser's coarse matte.
     """
 
     id: int
@@ -46,11 +46,11 @@ def lowest_row(alpha: np.ndarray) -> float:
     return float(1 + np.flatnonzero(alpha.max(1) >= 0.5 * alpha.max())[-1]) / len(alpha)
 
 
-def pieces(mask: np.ndarray, least: float = 0.0, *, pixels: int = 0) -> list[np.ndarray]:
-    """Return the connected areas of a mask, the largest first. Each has ``least`` of the mask, and ``pixels``, or more."""
+def pieces(mask: np.ndarray, min_share: float = 0.0, *, pixels: int = 0) -> list[np.ndarray]:
+    """Return a mask's connected components, the largest first. Drop those below ``min_share`` of its area, or ``pixels``."""
     _, labels, stats, _ = cv2.connectedComponentsWithStats(mask.astype(np.uint8))
     areas = stats[1:, cv2.CC_STAT_AREA]
-    count = np.count_nonzero(areas >= max(least * areas.sum(), pixels))
+    count = np.count_nonzero(areas >= max(min_share * areas.sum(), pixels))
     return [labels == label + 1 for label in np.argsort(-areas, kind="stable")[:count]]
 
 

@@ -1,6 +1,6 @@
-"""Compute fine mattes: the large parser (DINOv2) parses keyframes, and figures are parsed again in crops.
+"""Compute fine mattes: the large parser (DINOv2) segments keyframes, and figures are segmented again in enlarged crops.
 
-A figure is a person, an animal or a vehicle. A ``front`` is the probability of all figures together at each place.
+A figure is a person, an animal or a vehicle. ``front`` is the per-pixel probability of all figures together.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -25,19 +25,19 @@ from soundini.scene.propagation import Carried
 from soundini.scene.shot import ShotFootage, spread_evenly
 
 _SHOT_SAMPLES = 3
-"""Frames by which the large parser decides for a whole shot."""
-_LARGE_CROP_CELLS = 120
-"""In crops with a shorter side, the parse of the whole frame counts less and less. It shows small figures as blobs."""
+"""Number of frames that the large parser samples to make its decisions for a whole shot."""
+_LARGE_CROP_SIDE = 120
+"""Below this crop side, in output pixels, the whole-frame result gets less weight, since it shows small figures as blobs."""
 _VEHICLE_BIAS = -1.2
-"""Added to the logits of a crop. Vehicles come out too wide, and have no limbs to lose."""
+"""Added to the logits of a crop with vehicles. They come out too wide, and have no thin limbs that shrinking would remove."""
 _DARK_BIAS = 1.0
-"""Added to the logits of a crop. In the dark, heads come out faint."""
+"""Added to the logits of a crop in dark frames, where heads get low probabilities."""
 
 
 class FineMattes:
-    """A :class:`~soundini.scene.mattes.MatteSource` for one footage. Results for a ``video`` file are kept in the store.
+    """A :class:`~soundini.scene.mattes.MatteSource` for one footage. Results for a ``video`` file are cached on disk.
 
-    Its ``parser`` stays the small one, so that an object is followed only once, whatever the mattes.
+    ``parser`` is still the small parser, so that fine and quick mattes share the cached results of object tracking.
     """
 
     def __init__(self, footage: Footage, video: Path | None) -> None:
@@ -74,7 +74,7 @@ class FineMattes:
 
 
 class CroppingMattes(ParsedMattes[LargeParser]):
-    """Parses half as many keyframes, and crops around their figures. Between keyframes, it parses only crops."""
+    """Parses half as many keyframes as its base class, plus crops around their figures. Between keyframes, only crops."""
 
     step = 2 * KEYFRAME_STEP
     min_iou = 0.85
@@ -92,7 +92,7 @@ class CroppingMattes(ParsedMattes[LargeParser]):
             logits = [shrink(logit(crop.front, 0.03), crop.size) for crop in crops]
             for number, (crop, total) in enumerate(zip(crops, logits, strict=True)):
                 in_frame = front[crop.cells]
-                total += min(1, crop.area**0.5 / _LARGE_CROP_CELLS) * logit(in_frame, 0.005)
+                total += min(1, crop.area**0.5 / _LARGE_CROP_SIDE) * logit(in_frame, 0.005)
                 vehicle_share = total_share(parsed, "vehicle")[crop.cells].sum() / in_frame.sum()
                 total += _DARK_BIAS * frame.darkness + _VEHICLE_BIAS * vehicle_share
                 if number < 2:  # DINOv2 is slow, so it gets only the largest crops

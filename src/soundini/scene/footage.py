@@ -1,4 +1,4 @@
-"""Read the source once for its times, shots and camera, and give its frames their mattes as they pass.
+"""Analyse the source video once for its timestamps, shots and camera motion, and compute mattes for its frames as they stream.
 
 Files, arrays and the web app's player all go through here. The *footage* is the analysis of a part of a video. A *row* is the
 index of a frame within that part. The *store* is the cache on disk.
@@ -42,9 +42,9 @@ class Footage:
     Args:
         frames: the numbers of the frames in the video.
         times: the second of the video at which each frame begins, and the end of the last.
-        mattes: finds the parts and figures in the frames.
+        mattes: the source of the frames' mattes (sky, ground, people and so on).
         is_still: whether all frames are the same, as for a photograph.
-        video: the file, if the store keeps what is found in it.
+        video: the file, if its analysis is cached in the store.
     """
 
     frames: range
@@ -68,6 +68,7 @@ class Footage:
         return range(shot.first, shot.first + (1 if self.is_still else len(shot)))
 
     def slates(self) -> Iterator[FrameInfo]:
+        """Yield the :class:`FrameInfo` of each frame."""
         numbers = iter(self.frames)
         for index, shot in enumerate(self.camera.shots):
             for frame, is_hidden in enumerate(shot.is_hidden.tolist()):
@@ -79,7 +80,7 @@ class Footage:
         return np.concatenate([shot.is_edited for shot in self.camera.shots])
 
     def only_where(self, is_edited: np.ndarray) -> Footage:
-        """Return the footage for an edit of some frames. Only these are followed, and decide how a long clip is framed."""
+        """Restrict the footage to the edited frames. Only those are tracked and, in a long clip, used to classify its shots."""
         if self.is_still or is_edited.all() or not is_edited.any():
             return self
         is_short = self.times[-1] - self.times[0] <= _SHORT_CLIP_SECONDS
@@ -98,7 +99,7 @@ class Footage:
 def moments_of(
     times: Sequence[Fraction | float] | np.ndarray,
 ) -> tuple[np.ndarray, tuple[float, float]]:
-    """Return the second in the middle of each frame, and the seconds at which they begin and end, from :attr:`Footage.times`."""
+    """Given :attr:`Footage.times`, return the midpoint of each frame, and the start and end of them all, in seconds."""
     edges = np.array(times, float)
     return (edges[:-1] + edges[1:]) / 2, (float(edges[0]), float(edges[-1]))
 
@@ -131,14 +132,14 @@ class _StoredPart:
 
 
 class FootageReader:
-    """Decodes a part of a video as often as it is asked to, and analyses it the first time.
+    """Decodes a part of a video any number of times, and analyses it on the first pass.
 
     Args:
-        decode: given the largest side in pixels and some rows, or None for all, yields at least one frame.
+        decode: takes the maximum side in pixels and a range of rows (None for all), and yields at least one frame.
         pixel_aspect: width of a pixel divided by its height.
         is_still: whether all frames show the same image.
-        footage: what an earlier reading found.
-        stored: keeps the footage for other readers.
+        footage: the result of an earlier analysis, if there is one.
+        stored: caches the footage for other readers.
     """
 
     def __init__(
@@ -163,7 +164,7 @@ class FootageReader:
         return self.footage.mattes if self.footage else self._mattes
 
     def recall(self, side: int | None) -> Footage | None:
-        """Return the footage if it is known or stored, and otherwise None."""
+        """Return the footage from memory or from the store, or None if it has not been analysed yet."""
         if self.footage is None and self._stored is not None:
             self.footage = self._stored.load(side, self._mattes)
         return self.footage
@@ -198,7 +199,7 @@ class FootageReader:
         return _clear_frames(zip(slates, self.pictures(side, rows), strict=False))
 
     def read(self, side: int | None) -> Footage:
-        """Return the footage. Unless it is known or stored, this decodes all frames."""
+        """Return the footage. Unless it is cached, this decodes all frames."""
         if self.recall(side) is None:
             deque(self.frames(side), 0)
         assert self.footage is not None
@@ -263,7 +264,7 @@ class FrameInfo:
 
 @dataclass(frozen=True, eq=False)
 class Seen:
-    """An unedited frame, and the mattes of the image between its bars."""
+    """An unedited frame together with its mattes. The mattes cover only the image between the letterbox bars."""
 
     picture: np.ndarray
     mattes: Mattes | None = None
@@ -276,7 +277,7 @@ class Seen:
         return self.mattes.layers(np.multiply(scene, np.float32(1 / 255)))
 
     def in_frame(self, matte: np.ndarray) -> np.ndarray:
-        """Return a matte of any size in the pixels of the frame. It is 0 in the bars."""
+        """Resize a matte of any size to the frame, with 0 in the bars."""
         height, width = self.stage.inside(self.picture).shape[:2]
         nothing = np.zeros(self.picture.shape[:2], np.float32)
         return self.stage.framed(shrink(matte, (width, height)), nothing)
@@ -285,10 +286,10 @@ class Seen:
 def seen_along(
     source: MatteSource, images: Iterable[np.ndarray], slates: Iterable[FrameInfo] | None = None
 ) -> Iterator[Seen]:
-    """Give frames their mattes, shot by shot: parse, propagate, fit the outlines, and steady them. A few are read ahead.
+    """Pair each frame with its mattes, shot by shot: parse, propagate, fit and smooth the outlines. A few frames are read ahead.
 
     Args:
-        slates: by default the frames are one shot, without bars.
+        slates: the :class:`FrameInfo` of each frame. By default the frames form one shot, without bars.
     """
     frames = zip(map(FrameInfo, count()) if slates is None else slates, images, strict=False)
     trackers: dict[int, FigureTracker] = {}
@@ -296,38 +297,38 @@ def seen_along(
         run = (frame for _, frame in numbered)
         if is_wanted:
             trackers = {shot: trackers.get(shot) or FigureTracker()}
-            yield from _steady_outlines(_mend_fades(_parse_run(source, run, trackers[shot])))
+            yield from _steady_outlines(_repair_fades(_parse_run(source, run, trackers[shot])))
         else:
-            yield from (Seen(image, None, slate.stage) for slate, image in run)
+            yield from (Seen(image, None, frame_info.stage) for frame_info, image in run)
 
 
 def seen_roughly(footage: Footage) -> Iterator[Seen]:
-    """Yield for each frame the nearest small copy of its shot, with rough mattes. No frame is decoded."""
+    """Yield a cheap stand-in for each frame: the nearest small copy of its shot, with coarse mattes. No frame is decoded."""
     for shot in footage.camera.shots:
-        views, seen = np.array(shot.views), {}
+        views, cached = np.array(shot.views), {}
         for frame in range(len(shot)):
             view = int(views[np.abs(views - frame).argmin()])
-            if view not in seen:
+            if view not in cached:
                 mattes = Mattes(footage.mattes.parts(shot.picture(view)))
-                seen = {view: Seen(shot.copy(view), mattes, shot.stage(view))}
-            yield seen[view]
+                cached = {view: Seen(shot.copy(view), mattes, shot.stage(view))}
+            yield cached[view]
 
 
 def _run_key(frame: tuple[int, tuple[FrameInfo, np.ndarray]]) -> tuple[int, bool, int]:
     """Return a key that is the same for consecutive frames whose mattes are found together."""
-    row, (slate, _) = frame
-    return slate.shot, slate.is_wanted, slate.number - row
+    row, (frame_info, _) = frame
+    return frame_info.shot, frame_info.is_wanted, frame_info.number - row
 
 
 def _clear_frames(frames: Iterable[tuple[FrameInfo, np.ndarray]]) -> Iterator[np.ndarray]:
-    """Yield each frame without its fade. A hidden frame is replaced by the last clear one of its shot, or the next."""
+    """Yield each frame without its fade. A hidden frame is replaced by the last visible frame of its shot, or else the next."""
     for _, shot in groupby(frames, lambda frame: frame[0].shot):
         scene, leading = None, []
-        for slate, image in shot:
-            if not slate.is_hidden:
-                scene = slate.stage.unfaded(image)
+        for frame_info, image in shot:
+            if not frame_info.is_hidden:
+                scene = frame_info.stage.unfaded(image)
             if scene is None:
-                leading.append(slate.stage.unfaded(image))
+                leading.append(frame_info.stage.unfaded(image))
             else:
                 yield from [scene] * (len(leading) + 1)
                 leading.clear()
@@ -340,8 +341,8 @@ class _ParsedFrame(NamedTuple):
     mattes: Mattes
     outlines: FittedOutlines
 
-    def lend_scenery(self, faint: _ParsedFrame) -> _ParsedFrame:
-        """Return a faint neighbouring frame with the scenery of this frame."""
+    def copy_background_to(self, faint: _ParsedFrame) -> _ParsedFrame:
+        """Return a faded neighbouring frame with this frame's background mattes, which are all but the figures."""
         images = faint.outlines.picture, self.outlines.picture
         mattes = faint.mattes.with_scenery_of(self.mattes, *images)
         outlines = replace(faint.outlines, probabilities=mattes.parts)
@@ -363,17 +364,17 @@ def _parse_run(
 
     first = next(frames)
     for mattes in source.follow(read(), first[0].number, tracker):
-        slate, image = waiting.popleft()
+        frame_info, image = waiting.popleft()
         outlines = FittedOutlines(mattes.parts, scenes.popleft(), mattes.figures or ())
-        yield _ParsedFrame(image, slate.stage, mattes, outlines)
+        yield _ParsedFrame(image, frame_info.stage, mattes, outlines)
 
 
-def _mend_fades(frames: Iterable[_ParsedFrame]) -> Iterator[_ParsedFrame]:
-    """Carry the scenery from the clear end of a fade to its faint frames, whose textures compression has erased."""
+def _repair_fades(frames: Iterable[_ParsedFrame]) -> Iterator[_ParsedFrame]:
+    """Propagate background mattes from the clear end of a fade to its faint frames, whose texture is lost to compression."""
     rising: list[_ParsedFrame] = []
 
     def release() -> list[_ParsedFrame]:
-        mended = list(accumulate(reversed(rising), _ParsedFrame.lend_scenery))
+        mended = list(accumulate(reversed(rising), _ParsedFrame.copy_background_to))
         rising.clear()
         return mended[::-1]
 
@@ -382,7 +383,7 @@ def _mend_fades(frames: Iterable[_ParsedFrame]) -> Iterator[_ParsedFrame]:
         is_faint = FAINTEST <= frame.stage.shown < CLEAR_OPACITY
         if is_faint and before and frame.stage.shown < before.stage.shown:
             yield from release()
-            yield (before := before.lend_scenery(frame))
+            yield (before := before.copy_background_to(frame))
         else:
             rising.append(before := frame)
             if not is_faint or len(rising) > READ_AHEAD:

@@ -15,27 +15,27 @@ from soundini.scene.ground import GROUND
 from soundini.scene.parts import LIVING, PARTS, total_share
 
 _MIN_PORTRAIT_FRAMES = 0.65
-"""Fraction of the parsed frames that must show a portrait."""
+"""Minimum fraction of the parsed frames that must show a portrait."""
 _MIN_TORSO_RADIUS = 0.1
-"""Radius of a disc that fits into the subject of a portrait, as a fraction of the frame's shorter side."""
+"""Minimum radius of a disc that fits inside a portrait's subject, as a fraction of the frame's shorter side."""
 _MIN_CUT_WIDTH = 0.2
-"""Width at which the frame's bottom cuts that subject, in the same unit. Legs are thinner."""
+"""Minimum width of the subject where the bottom of the frame cuts it off, in the same unit. Legs are thinner."""
 _LEDGE_ROW = 0.85
-"""Row, in frame heights, at which a subject must still be wide if grass or a cushion hides the rest."""
+"""A *ledge*, such as grass or a cushion, hides the bottom of a subject. The subject must be wide at this relative height."""
 _MIN_HEAD_RISE = 0.25
-"""Frame heights by which the subject rises above the figures beside it."""
+"""Minimum height of the subject above the figures beside it, in frame heights."""
 _CROWD_OUTLINE_LENGTH = 2.3
 """Length of the figures' outline, relative to the frame's width plus height, above which they may be a crowd."""
 _MAX_SUBJECT_WIDTH = 0.7
-"""Fraction of the frame's width. Wider figures are a crowd."""
+"""Maximum width of a subject, as a fraction of the frame's width. Wider figures are a crowd."""
 
 # Areas are fractions of the frame.
 _MIN_SUBJECT_AREA = 0.03
 _MIN_PORTRAIT_AREA = 0.07
-_FILLING_AREA = 0.3  # such a subject makes a portrait even with floor all around it
-_CLUTTERED_AREA = 0.42  # so many things on a table would hide a fire wherever it stood
-_MIN_FOOTING_AREA = 0.1  # of land or water, to carry a fire
-_MIN_VEHICLE_AREA = 0.008  # to carry a fire
+_FILLING_AREA = 0.3  # a subject this large is a portrait even with floor all around it
+_CLUTTERED_AREA = 0.42  # with more objects than this on a table, a fire would be hidden anywhere
+_MIN_FOOTING_AREA = 0.1  # minimum land or water for placing a fire
+_MIN_VEHICLE_AREA = 0.008  # minimum vehicle area for placing a fire
 
 
 @dataclass(frozen=True, eq=False)
@@ -43,10 +43,10 @@ class Framing:
     """What a shot shows.
 
     Args:
-        kind: a portrait shows people or pets from near, cut by the frame's bottom or by a ledge. On a tabletop,
+        kind: a portrait shows people or pets close up, cut off by the frame's bottom or by a ledge. On a tabletop,
             the table is the ground.
-        shares: the usual share of the frame that each part fills.
-        subject: how often people or animals cover each place, ``[h, w]`` of any size.
+        shares: the mean fraction of the frame that each part fills.
+        subject: the mean probability of people or animals at each pixel, ``[h, w]`` of any size.
         ledge: the row at which something in front cuts the subject, in frame heights; 1 if nothing does.
     """
 
@@ -77,7 +77,7 @@ class Framing:
 
     @property
     def has_subject(self) -> bool:
-        """Whether the shot shows people or animals that are large enough to be its subject, and are no crowd."""
+        """Whether the shot shows people or animals that are large enough to be its subject, and are not a crowd."""
         width = (self.subject.max(0) > 0.5).mean()
         return self.share(*LIVING) > _MIN_SUBJECT_AREA and width < _MAX_SUBJECT_WIDTH
 
@@ -92,14 +92,14 @@ class Framing:
 
     @property
     def close_up(self) -> float:
-        """How unreliable the lowest row of a figure is as its depth: 1 in a portrait, and 0 with enough ground."""
+        """The close-up factor: 1 in a portrait, where a figure's lowest row does not give its depth, and 0 with enough ground."""
         return 1.0 if self.is_portrait else float(np.clip(1.8 - 12 * self.share(*GROUND), 0, 1))
 
 
 def _shows_portrait(parts: np.ndarray) -> bool:
     """Return whether the frame's bottom cuts a large person or animal.
 
-    A whole body does not count: it would float before a new background. Nor does a crowd, or a small figure seen from above.
+    A full body is rejected, because it would float in front of a new background. So are crowds and small figures seen from above.
     """
     living = total_share(parts, *LIVING) > 0.5
     side, cut = min(living.shape), [each for each in pieces(living) if each[-2].any()]

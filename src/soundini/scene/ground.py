@@ -1,6 +1,6 @@
 """Compute the alpha of the ground. Masks, materials, drawn effects and sampled surfaces all use this one alpha.
 
-The scene parser and SAM give log odds of the ground, which are too coarse for a rail or a dog's lead. Wherever they are in doubt,
+The scene parser and SAM give log odds of the ground, which are too coarse for a rail or a dog's lead. Where they are uncertain,
 the colour of each pixel decides. A *thing* is anything that is not ground, and a *figure* is a person, an animal or a vehicle.
 """
 
@@ -21,44 +21,44 @@ _OPAQUE_LOG_ODDS = 1.2
 """Log odds at which the alpha reaches 1. At their negative it reaches 0."""
 _MAX_SAM_LOG_ODDS = 4.0
 _PARSER_WEIGHT = 0.22
-"""Weight of the parser's log odds beside SAM's."""
+"""Weight of the parser's log odds when they are added to SAM's."""
 _VETO_LOG_ODDS = 5.0
 _WIDE_KERNEL = np.ones((9, 9), np.uint8)
-"""The parser overrules SAM only where it is confident of a whole such square."""
+"""The parser overrules SAM only where it is confident throughout a square of this size."""
 _SAM_TRUST_RAMP = (0.3, 0.5)
-"""Intersection over union with the parser's ground, over which the weight of SAM rises from 0 to 1."""
+"""SAM's weight rises from 0 to 1 as its IoU with the parser's ground grows across this range."""
 _DIP_WEIGHT = 0.6
 
 _EVIDENCE_LIMITS = (-4.0, 2.2)
-"""Least and most that a colour adds to the log odds. So a line on a road cannot overrule the networks."""
-_COLOUR_CELLS = 60
-"""Cells along the image's shorter side in which the local colours are measured."""
+"""Minimum and maximum that colour adds to the log odds, so that a road marking cannot overrule the networks."""
+_COLOUR_GRID_SIDE = 60
+"""Resolution of the local colour statistics, in grid cells along the image's shorter side."""
 _NEAR_SIGMA = 1.5
-"""Radius in cells of the surroundings whose colours count."""
+"""Gaussian radius of the neighbourhood for the colour statistics, in grid cells."""
 _FAR_SIGMA = 6.0
-"""Radius of the surroundings that stand in where the near ones hold no example."""
+"""Radius of the fallback neighbourhood, for places without examples nearby."""
 _GROUND_EXAMPLE_RAMP = (2.0, 4.5)
-"""Log odds over which a pixel's weight as an example of the ground's colours rises from 0 to 1."""
+"""A pixel's weight as an example of the ground's colours rises from 0 to 1 across this range of log odds."""
 _THING_EXAMPLE_RAMP = (2.0, -1.5)
 _NOISE_VARIANCE = np.array([0.03, 0.008, 0.008], np.float32) ** 2
-"""Of the luma and the two chroma channels."""
+"""Variance of the noise in luma and in the two chroma channels."""
 _MIN_THING_LOG_DENSITY = 2.2
-"""Any colour may belong to a thing that is too thin to have been measured."""
+"""Floor on the colour density of things, since any colour may belong to a thing too thin to have been measured."""
 
 _FIGURE_RIM_WIDTH = 0.02
 """Width of the rim in which the outlines of a figure and of the ground differ, relative to the image's longer side."""
 _MAX_SPECK_AREA = 3e-4
-"""Fraction of the image."""
+"""Maximum area of a speck that is removed, as a fraction of the image."""
 _THIN_KERNEL = np.ones((7, 7), np.uint8)
 """A thing is thin where this square of pixels does not fit in."""
 
 
 def ground_odds(shares: np.ndarray, outline: np.ndarray, logits: np.ndarray | None) -> np.ndarray:
-    """Return the log odds of the ground, at twice the size of the parser's shares.
+    """Return the log odds of the ground, at twice the resolution of ``shares``, the parser's class probabilities.
 
     Args:
         outline: the parser's ground, fitted to the colours of the image.
-        logits: SAM's, if it has followed the ground.
+        logits: SAM's logits of the ground, if it was tracked.
     """
     by_parser = total_share(shares, *GROUND)
     size = 2 * by_parser.shape[1], 2 * len(by_parser)
@@ -88,17 +88,17 @@ def _veto(by_parser: np.ndarray, in_sam: np.ndarray) -> np.ndarray:
 
 
 def _with_dips(odds: np.ndarray, logits: np.ndarray) -> np.ndarray:
-    """Lower the odds along narrow dips in some logits. Such a dip is all that a network sees of a lead or a rail."""
+    """Lower the odds along narrow dips in some logits. A dog's lead or a rail appears in the logits only as such a dip."""
     dips = cv2.morphologyEx(logits, cv2.MORPH_BLACKHAT, _WIDE_KERNEL)
     return odds - _DIP_WEIGHT * dips * (odds > 0)
 
 
 def ground_alpha(odds: np.ndarray, image: np.ndarray, front: np.ndarray) -> np.ndarray:
-    """Return the share of each pixel that shows ground, at the size of ``front``, which is the alpha of the figures.
+    """Return the alpha of the ground at the size of ``front``, the alpha of the figures.
 
     Args:
         odds: log odds of the ground, of any size.
-        image: in [0, 1], within :data:`GROUND_SIDE`.
+        image: in [0, 1], no larger than :data:`GROUND_SIDE`.
     """
     size = image.shape[1], image.shape[0]
     figures = shrink(front, odds.shape[::-1])
@@ -111,7 +111,7 @@ def ground_alpha(odds: np.ndarray, image: np.ndarray, front: np.ndarray) -> np.n
 def colour_evidence(odds: np.ndarray, image: np.ndarray) -> np.ndarray:
     """Return the log odds that each pixel of an image has the colour of the ground nearby, and not of the things there."""
     height, width = image.shape[:2]
-    zoom = min(1.0, _COLOUR_CELLS / min(height, width))
+    zoom = min(1.0, _COLOUR_GRID_SIDE / min(height, width))
     size = max(1, round(zoom * width)), max(1, round(zoom * height))
     colours = cv2.cvtColor(image, cv2.COLOR_RGB2YCrCb)
     moments = [shrink(each, size) for each in (colours, colours * colours)]
@@ -124,7 +124,7 @@ def colour_evidence(odds: np.ndarray, image: np.ndarray) -> np.ndarray:
         )
         mean = first / (total + 1e-9)
         variance = (second / (total + 1e-9) - mean * mean).clip(0) + _NOISE_VARIANCE
-        # Where there is next to nothing to compare with, no colour matches.
+        # Without examples nearby, the density is near 0 for every colour.
         peak = np.log(total[..., 0] / (total[..., 0] + 1e-3) + 1e-9)
         peak -= 0.5 * np.log(2 * np.pi * variance).sum(-1)
         mean, precision, peak = (cv2.resize(x, (width, height)) for x in (mean, 1 / variance, peak))
@@ -148,7 +148,7 @@ def _without_specks(alpha: np.ndarray) -> np.ndarray:
 
 
 def _without_fringes(alpha: np.ndarray) -> np.ndarray:
-    """Extend the ground by one pixel into all but thin things. That pixel has some of its colour, and would be a fringe."""
+    """Grow the ground by one pixel into all but thin things. Edge pixels contain some ground colour, and would leave a fringe."""
     thick = cv2.morphologyEx(1 - alpha, cv2.MORPH_OPEN, _THIN_KERNEL)
     return cv2.min(alpha + blur(thick - cv2.erode(thick, np.ones((3, 3), np.uint8)), 0.6), 1)
 

@@ -1,6 +1,6 @@
 """Run the network of the large scene parser: a frozen DINOv2 (Oquab et al., arXiv 2304.07193), and a small head.
 
-The head gives each patch a class, and each of the patch's 4 x 4 output pixels an offset to the point whose class it takes.
+The head predicts class logits per patch, and upsamples them 4 times with a learned sampling offset for each output pixel.
 It is trained as ``Head`` of ``bench/train_large_parser.py``.
 """
 
@@ -33,18 +33,18 @@ _PATCH_SIDE = 14
 _UPSAMPLING = 4
 _ATTENTION_HEAD_WIDTH = 64
 _CLASS_TEMPERATURE = 0.04
-"""Temperature of the softmax by which similar patches vote on a class. At a higher one, scenery outvotes small figures."""
+"""Temperature of the softmax by which similar patches vote on a class. If it is higher, the background outvotes small figures."""
 _KIND_TEMPERATURE = 0.12
 """The same for the vote on whether a figure is a person, an animal or a vehicle."""
 _CACHED_IMAGES = 32
-"""Encoded images that stay in memory, at up to 1 MB each. Several steps of an edit parse the same copies of a shot."""
+"""Number of encoded images in the cache, at up to 1 MB each. Several steps of an edit parse the same frames."""
 _NORM_EPS = 1e-6
 _MEAN = np.array([0.485, 0.456, 0.406], np.float32)
 _DEVIATION = np.array([0.229, 0.224, 0.225], np.float32)
 
 
 def _build_encoder(weights: Mapping[str, np.ndarray]) -> Network:
-    """Build a network from tokens to their states after :data:`LAYERS`, side by side."""
+    """Build a network that maps tokens to their concatenated hidden states after each of :data:`LAYERS`."""
     graph = Graph(weights, WIDTH, tokens=True)
     states = [graph.input]
     for number in range(LAYERS[-1]):
@@ -96,7 +96,7 @@ class Patches(NamedTuple):
     """The encoding of one image. Each field is ``[channels, rows, columns]``.
 
     Args:
-        keys: features of unit length, whose products measure how similar two patches are.
+        keys: features of unit length, whose dot products measure how similar two patches are.
         logits: log probabilities of the classes of each patch, before any vote.
         shifts: the offset of each output pixel, in patches to the right and down.
     """
@@ -135,8 +135,8 @@ class LargeNetwork:
         """Return the upsampled logits of an image, ``[classes, 4 * rows, 4 * columns]``.
 
         Args:
-            others: images of the same shot. Similar patches there and in the image itself vote on each patch's class, so a
-                thing has one class all over and in every frame. With None, there is no vote.
+            others: images of the same shot. Similar patches there and in the image itself vote on each patch's class, so an
+                object gets the same class throughout and in every frame. With None, there is no vote.
         """
         coarse = patches.logits if others is None else _vote(patches, others)
         rows, columns = coarse.shape[1:]

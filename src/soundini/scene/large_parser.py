@@ -1,7 +1,7 @@
-"""Parse scenes for fine mattes: DINOv2 says what is where, and the small parser draws the outlines of figures.
+"""Parse scenes for fine mattes. DINOv2 gives a coarse semantic segmentation, and the small parser sharpens the figures.
 
-The network has two classes beyond the usual parts: tables and portable things. The rules here turn them into parts. In a
-*tabletop* shot, the table counts as the ground.
+*Figures* are people, animals and vehicles. The network has two classes beyond the usual ones (``PARTS``): tables and portable
+things. The rules here map them to the usual classes. In a *tabletop* shot, the table is treated as the ground.
 """
 
 import hashlib
@@ -38,31 +38,31 @@ GROUND, BUILDING, PERSON, OTHER, TABLE, PORTABLE = map(
 HEAD_FILE = embedded_folder().with_name("large_parser.safetensors")
 
 _RULES_VERSION = 3
-"""Part of the key of stored mattes. Raise it when :func:`as_parts` changes."""
+"""Part of the cache key of mattes. Increment it when :func:`as_parts` changes."""
 _FEW_PATCHES = 256
-"""Patches of a crop, and of an image that is parsed roughly. They take a third of the time."""
+"""Number of patches for crops and for quick parsing. This takes a third of the time of the full number."""
 _OUTLINE_WEIGHT = 0.7
 _OUTLINE_SMOOTHING = 0.05
-"""Added to the small parser's probabilities. Its logit is then bounded, and decides only where DINOv2 is unsure."""
+"""Added to the small parser's probabilities. This bounds its logits, so that they decide only where DINOv2 is uncertain."""
 _GROUND_BIAS = 0.7
-"""Added to the logit of the ground, which the head loses between and under furniture."""
+"""Added to the logit of the ground, which the network tends to miss between and under furniture."""
 _FIGURE_OVER_GROUND_WEIGHT = 1.3
 """Weight of the small parser's figures against the ground. DINOv2 can mistake a small, blurred animal for ground."""
 _GROUND_AREA_RAMP = (0.015, 0.03)
-"""Fractions of the frame over which ground begins to count. Less is mostly a bed under somebody's feet."""
+"""The ground class fades in as its area grows across this range. Smaller areas are usually a bed under a person's feet."""
 _MIN_TABLE_AREA = 0.1
-"""Fraction of a shot from which a table is its ground, provided that it is larger than the floor in the lower half."""
+"""Minimum area for a table to be treated as the ground. In the frame's lower half, it must also be larger than the floor."""
 _TABLE_ODDS_RAMP = (0.05, 0.2)
-"""Odds against other furniture over which a pixel turns into table. The head was trained on few tables from near."""
+"""A pixel becomes table as its odds against other furniture grow across this range. Training had few close-ups of tables."""
 _HELD_RAMP = (0.15, 0.3)
-"""Shares of a person in the surroundings of a portable thing, over which the thing begins to count as held."""
+"""A portable thing becomes part of a person as the person probability around it grows across this range."""
 
 
 class LargeParser(Parser):
-    """Loads its network when it first parses, so stored mattes cost no loading.
+    """The DINOv2 scene parser. Its network is loaded lazily, so cached mattes need no loading.
 
     Args:
-        samples: some images of the shot, which decide for all its frames. Without any, each frame decides for itself.
+        samples: a few frames of the shot, which keep the classes consistent across it. If empty, each frame is parsed by itself.
         is_rough: whether to use fewer patches.
     """
 
@@ -76,8 +76,8 @@ class LargeParser(Parser):
         self._patch_count = _FEW_PATCHES if is_rough else PATCHES
         self._weights = converted_file(LARGE_PARSER)
         weights = file_hash(HEAD_FILE), self._weights.stat().st_size
-        made_of = small.fingerprint, *weights, self._patch_count, _RULES_VERSION
-        digest = hashlib.blake2b(repr(made_of).encode(), digest_size=12)
+        identity = small.fingerprint, *weights, self._patch_count, _RULES_VERSION
+        digest = hashlib.blake2b(repr(identity).encode(), digest_size=12)
         for image in samples:
             digest.update(image.tobytes())
         self.fingerprint = digest.hexdigest()
@@ -99,14 +99,14 @@ class LargeParser(Parser):
         return is_tabletop(_likeliest_classes(self._encoded_samples))
 
     def figure_logits(self, crop: np.ndarray) -> np.ndarray:
-        """Return the logit of all figures together in a crop, by DINOv2 alone."""
+        """Return the foreground logits (all figures together) of a crop, from DINOv2 alone."""
         network = _network(self._weights)
         logits = network.logits(network.encode(crop, _FEW_PATCHES), None)
         return np.logaddexp.reduce(logits[IS_FIGURE]) - np.logaddexp.reduce(logits[~IS_FIGURE])
 
     @cached_property
     def _encoded_samples(self) -> list[Patches]:
-        # They are also parsed one by one, at this size, which the network's cache then recognises.
+        # The samples are also parsed individually at this size, so resizing them here gives cache hits.
         images = (shrink(each, self.input_size(each)) for each in self._samples)
         return [_network(self._weights).encode(image, _FEW_PATCHES) for image in images]
 
@@ -116,10 +116,10 @@ def _likeliest_classes(images: Sequence[Patches]) -> np.ndarray:
 
 
 def is_tabletop(labels: np.ndarray) -> bool:
-    """Judge a shot by the likeliest of :data:`CLASSES` at each place of some frames, ``[T, h, w]``."""
+    """Return whether a shot is a tabletop, given each pixel's index into :data:`CLASSES` in a few frames, ``[T, h, w]``."""
     near = labels[:, labels.shape[1] // 2 :]
     has_table = (near == TABLE).sum() > max(_MIN_TABLE_AREA * labels.size, (near == GROUND).sum())
-    # From very near, a cup hides its table.
+    # In an extreme close-up, an object such as a cup hides the table.
     others = (labels == GROUND).mean(), IS_FIGURE[labels].mean()
     return bool(has_table or (labels == PORTABLE).mean() > max(2 * _MIN_TABLE_AREA, *others))
 
@@ -133,22 +133,22 @@ def _with_tables(classes: np.ndarray) -> np.ndarray:
 
 
 def as_parts(classes: np.ndarray, floor: float, *, on_table: bool) -> np.ndarray:
-    """Turn probabilities of :data:`CLASSES` into those of the parts. What somebody holds counts as the person.
+    """Convert probabilities of :data:`CLASSES` to probabilities of ``PARTS``. Held objects are merged into the person.
 
     Args:
         floor: fraction of the shot that the ground covers.
-        on_table: whether the shot is a tabletop. The furniture behind it then counts as building, and only its things as other.
+        on_table: whether the shot is a tabletop. Furniture then becomes ``building``, and only portable things ``other``.
     """
     parts = classes[: len(PARTS)].copy()
     if on_table:
-        level, behind = classes[GROUND] + classes[TABLE], classes[BUILDING] + classes[OTHER]
-        missed = behind * _between_things(level, classes[PORTABLE])
-        parts[GROUND], parts[BUILDING] = level + missed, behind - missed
+        surface, behind = classes[GROUND] + classes[TABLE], classes[BUILDING] + classes[OTHER]
+        missed = behind * _between_things(surface, classes[PORTABLE])
+        parts[GROUND], parts[BUILDING] = surface + missed, behind - missed
         parts[OTHER] = 0
     else:
-        is_there = smoothstep(max(floor, (classes[GROUND] > 0.5).mean()), *_GROUND_AREA_RAMP)
-        parts[OTHER] += (1 - is_there) * parts[GROUND] + classes[TABLE]
-        parts[GROUND] *= is_there
+        ground_weight = smoothstep(max(floor, (classes[GROUND] > 0.5).mean()), *_GROUND_AREA_RAMP)
+        parts[OTHER] += (1 - ground_weight) * parts[GROUND] + classes[TABLE]
+        parts[GROUND] *= ground_weight
     held = np.zeros_like(classes[PORTABLE])
     for thing in pieces(classes[PORTABLE] > 0.5, pixels=MIN_FIGURE_CELLS):
         near = cv2.dilate(thing.view(np.uint8), np.ones((7, 7), np.uint8)).view(bool)
@@ -160,12 +160,12 @@ def as_parts(classes: np.ndarray, floor: float, *, on_table: bool) -> np.ndarray
 
 
 def _between_things(table: np.ndarray, things: np.ndarray) -> np.ndarray:
-    """Return where a table goes on between and around its things. The head takes it for a wall or for furniture there."""
+    """Return the table area between and around the objects on it. The network mistakes that area for a wall or furniture."""
     side = len(table) // 4 | 1
     near = cv2.dilate(smoothstep(table, 0.3, 0.5), np.ones((1, 2 * side + 1)))
     covered = smoothstep(table + things, 0.3, 0.5)
     closed = cv2.morphologyEx(covered, cv2.MORPH_CLOSE, np.ones((side, side)))
-    # A laptop is furniture too, but has no trace of the table in it.
+    # A laptop is furniture too, but has no table probability at all.
     return near * closed * smoothstep(blur(table, 0.03 * len(table)), 0.03, 0.15)
 
 

@@ -1,7 +1,7 @@
 """Enlarge the parts of a frame, such as sky, ground and people, to mattes with edges as sharp as the frame's.
 
 Effects and the compositor ask :class:`Layers` for these mattes, and for what hides what. A figure is a person, an animal or a
-vehicle. An *exact* figure brings its own matte, from SAM or from the user, which replaces the parser's.
+vehicle. An *exact* figure has its own matte, from SAM or from the user, which replaces the parser's.
 """
 
 from dataclasses import dataclass, field
@@ -25,20 +25,20 @@ from soundini.scene.outlines import (
 from soundini.scene.parts import FOREGROUND, LIVING, PARTS, total_share
 
 BESIDE = (-25 / 540, -10 / 540)
-"""Distances from a row down to a figure's feet, in frame heights, over which the figure moves in front of that row."""
+"""A figure fades in front of a row as its feet's offset below that row grows across this range, in frame heights."""
 SQUARE = np.ones((5, 5), np.uint8)
 
 _FOREGROUND_COLUMNS = 480
 _SPECK_AREA_RAMP = (0.015, 0.04)
 """A piece of the matte is dropped below the first area and kept above the second. Both are relative to the largest figure."""
 _CERTAIN_FIGURE_RAMP = (0.8, 1.0)
-"""Probabilities of a figure over which the ground gives way, whatever the fitted outlines say."""
+"""The ground's alpha falls to 0 as the figure probability grows across this range, regardless of the fitted outlines."""
 _FIGURE_ALPHA_RAMP = (0.33, 0.67)
-"""Fitted probabilities over which a figure's alpha rises from 0 to 1."""
+"""A figure's alpha rises from 0 to 1 as its fitted probability grows across this range."""
 _FILTER_SIDE = 9
 """Side of the guided filter's window, in the pixels of fitted outlines."""
 _FIGURE_FILTER_SIDE = 3
-"""A wider window would blur hands and feet."""
+"""The same for figures. A wider window would blur hands and feet."""
 
 
 @dataclass(frozen=True)
@@ -46,9 +46,9 @@ class Foreground:
     """People, animals and vehicles in front of the scene.
 
     Args:
-        labels: number of the figure at each place, or 0 for none.
+        labels: number of the figure at each pixel, or 0 for none.
         top: first row of each figure, in pixels of the image.
-        bottom: row on which each figure stands. It is below a figure that is in the air.
+        bottom: row on which each figure stands. For a figure in mid-jump, this lies below ``last``.
         last: last row of each figure.
 
     Shape:
@@ -66,11 +66,11 @@ class Layers:
     """The parts of a frame, fitted to the edges of the image.
 
     Args:
-        shares: share of each of :data:`PARTS` at each pixel, in [0, 1]. The shares of a pixel sum to 1.
+        shares: probability of each of :data:`PARTS` at each pixel. They sum to 1.
         picture: the frame, in [0, 1].
         figures: as tracked through the shot. Without them, each connected piece stands on its own lowest row.
         outlines: as smoothed over neighbouring frames. Without them, they are fitted to this frame only.
-        ground_logits: SAM's outline of the ground, of any size, if it was followed.
+        ground_logits: SAM's outline of the ground, of any size, if it was tracked.
 
     Shape:
         ``shares``: ``[10, h, w]``, of any size; ``picture``: ``[H, W, 3]``; fields are ``[H, W]``.
@@ -84,23 +84,23 @@ class Layers:
     _fitted: dict[tuple[str, ...], np.ndarray] = field(default_factory=dict, init=False, repr=False)
 
     def of(self, *names: str) -> np.ndarray:
-        """Return the total share of some parts at each pixel. That of figures is their alpha: use it as it is."""
+        """Return the combined matte of the named parts. For figures it is already an alpha, and needs no threshold."""
         exact = (alpha for each, alpha in self._exact if each.exact_part in names)
         return reduce(cv2.max, exact, self._parsed(names))
 
     @property
     def sky(self) -> np.ndarray:
-        """Share of open sky."""
+        """Matte of the open sky."""
         return self.of("sky")
 
     @cached_property
     def ground(self) -> np.ndarray:
-        """Alpha of ground and water, up to the outlines of all that stands there. It is shared, so do not change it."""
+        """Alpha of ground and water, excluding everything that stands on them. The array is shared, so do not modify it."""
         if (outline := self._outlines(GROUND)) is None:
             return np.zeros(self.picture.shape[:2], np.float32)
         odds = ground_odds(self.shares, outline, self.ground_logits)
         height, width = size_within(self.picture.shape, GROUND_SIDE)
-        # By its colour, a white dog on concrete is ground.
+        # Colour alone would classify a white dog on concrete as ground.
         parsed = shrink(total_share(self.shares, *FOREGROUND), self.front.shape[::-1])
         front = cv2.max(self.front, smoothstep(parsed, *_CERTAIN_FIGURE_RAMP))
         return ground_alpha(odds, self.pyramid.shrunk((width, height)), front)
@@ -112,7 +112,7 @@ class Layers:
 
     @cached_property
     def background(self) -> np.ndarray:
-        """Alpha of a new background: everything but :attr:`front`. It also covers specks of the parser's matte."""
+        """Alpha of a new background: everything but :attr:`front`. Specks in the parser's matte become background too."""
         small = shrink(self.front, self._small.shape[1::-1])
         labels = label_areas(small > ABSENT_PROBABILITY)
         areas = np.bincount(labels.ravel(), small.ravel())
@@ -153,7 +153,7 @@ class Layers:
         present[rows, labels[rows, columns].astype(int)] = True
         top = present.argmax(0)
         bottom = last = len(labels) - 1 - present[::-1].argmax(0)
-        if self.figures:  # a head that the fitted edge cuts off is as near as its body
+        if self.figures:  # a head that the fitting has split off gets the depth of its body
             small = cv2.resize(labels, self.shares.shape[:0:-1], interpolation=cv2.INTER_NEAREST)
             alphas = (shrink(each.alpha, small.shape[::-1]).ravel() for each in self.figures)
             overlaps = np.array([np.bincount(small.ravel(), alpha, count) for alpha in alphas])
@@ -162,14 +162,13 @@ class Layers:
         return Foreground(labels, np.minimum(top, bottom), bottom, last)
 
     def hiding(self, row: float, parts: tuple[str, ...] = FOREGROUND) -> np.ndarray:
-        """Return how much figures hide of something that stands on a row of the ground, ``[H, W]``.
+        """Return the occlusion by figures of something that stands on a given row of the ground, ``[H, W]`` in [0, 1].
 
-        This is the rule for what hides what: a figure is in front if its feet are on that row or nearer. So is a
-        thing that was followed, such as a trunk.
-        The result may be shared, so do not change it.
+        A figure is in front if its feet are on that row or nearer. The same holds for a tracked object, such as a tree trunk.
+        The result may be shared, so do not modify it.
 
         Args:
-            parts: the kinds of figure that can hide it, see :func:`bystanders`.
+            parts: the kinds of figure that can occlude, see :func:`bystanders`.
         """
         height, width = self.picture.shape[:2]
 
@@ -187,7 +186,7 @@ class Layers:
         return hidden
 
     def _parsed(self, names: tuple[str, ...]) -> np.ndarray:
-        """Return the fitted share of some parts, without the exact figures."""
+        """Return the parser's matte of some parts at full size, without the exact figures."""
         if names not in self._fitted:
             others = (1 - alpha for each, alpha in self._exact if each.exact_part not in names)
             self._fitted[names] = reduce(cv2.min, others, self._enlarged(names))
@@ -267,7 +266,7 @@ def bystanders(shares: np.ndarray, region: np.ndarray | None) -> tuple[str, ...]
 
 
 def unknown(image: np.ndarray) -> Layers:
-    """Return layers with ``other`` everywhere."""
+    """Return placeholder layers in which every pixel has the class ``other``."""
     shares = np.zeros((len(PARTS), 2, 2), np.float32)
     shares[-1] = 1
     return Layers(shares, image)

@@ -1,6 +1,6 @@
 """Find the legs of a figure, which is a person or an animal.
 
-Water may cover the legs but not a lowered head (:func:`find_dry_part`), and the ground shows between them (:func:`open_gaps`).
+Water may cover legs but not a lowered head (:func:`find_dry_part`). The ground must show between legs (:func:`open_gaps`).
 """
 
 import cv2
@@ -11,29 +11,29 @@ from soundini.base.resize import shrink
 from soundini.scene.figures import pieces
 
 _FIGURE_SIZE = 48
-"""Square root of the area, in pixels, to which a figure is scaled. The next lengths are in these pixels."""
+"""Figures are scaled so that the square root of their area is this many pixels. The lengths below are at that scale."""
 _HEAD_RADIUS = 6.0
 """Radius of a disc that fits into a head, and not into a lower leg."""
 _MUZZLE_LENGTH = 7.0
 _MAX_STRIDE = 16.0
-"""Something thin that reaches farther beside the trunk may be a neck."""
+"""Maximum sideways reach of a leg beyond the trunk. A thin part that reaches farther may be a neck."""
 _TRUNK_RADIUS_SHARE = 0.8
 """Radius of the discs that make up the trunk, as a fraction of the largest disc that fits."""
 
-_MIN_FIGURE_CELLS = 300
-"""Area, in pixels of the parser's output, from which a figure is large enough to show gaps."""
+_MIN_FIGURE_AREA = 300
+"""Minimum area, in pixels of the parser's output, for a figure to be searched for gaps."""
 _DENSITY_SAMPLES = 300
 _KERNEL_WIDTH = 0.5
-"""Width of the kernel by which the density of colours is estimated, in standard deviations."""
+"""Bandwidth of the kernel density estimate of colours, in standard deviations."""
 _MIN_DENSITY = 5e-4
 _GROUND_ODDS_RAMP = (0.7, 1.4)
-"""Log ratios of the ground's density to the figure's, over which a pixel turns into ground."""
+"""A pixel becomes ground as the log ratio of its ground density to its figure density grows across this range."""
 
 
 def find_dry_part(alpha: np.ndarray) -> np.ndarray:
     """Return a mask that is 0 around the lower legs of one figure, and 1 on the rest of the figure.
 
-    A leg is thin, and stands below the trunk. All else may be a head.
+    A leg is thin, and stands below the trunk. Anything else may be a head.
     """
     dry = np.zeros(alpha.shape, np.float32)
     if (box := box_above(alpha, 0.02, 2)) is None or alpha.max() <= 0.5:
@@ -50,7 +50,7 @@ def find_dry_part(alpha: np.ndarray) -> np.ndarray:
     tucked = 2 * np.maximum(_MAX_STRIDE - overhang, 0)
     is_thick = _distance_to(depth >= _HEAD_RADIUS) <= _HEAD_RADIUS + _MUZZLE_LENGTH
     lowest = (solid * (rows + 2 - tucked * ~is_thick)).max(0)
-    # Beside what stays dry, the waterline rises by a row in each column.
+    # On both sides of a dry area, the waterline rises by one row per column.
     waterline = (lowest - np.abs(columns - columns.T)).max(1)
     above = cv2.resize((waterline - rows).astype(np.float32), (width, height))
     dry[box] = above.clip(0, 1)
@@ -58,12 +58,12 @@ def find_dry_part(alpha: np.ndarray) -> np.ndarray:
 
 
 def open_gaps(front: np.ndarray, ground: np.ndarray, image: np.ndarray) -> np.ndarray:
-    """Remove the ground between legs from ``front``, the probability of figures. Both parsers close such gaps.
+    """Remove the ground between legs from ``front``, the probability of figures. The scene parsers fill such gaps.
 
     A gap has the colour and the grain of the ground nearby, a body above it, a leg on each side, and is open below.
     """
     front = front.copy()
-    for piece in pieces(front > 0.5, pixels=_MIN_FIGURE_CELLS)[:3]:
+    for piece in pieces(front > 0.5, pixels=_MIN_FIGURE_AREA)[:3]:
         reach = round(0.2 * piece.sum() ** 0.5)
         box = box_above(piece.view(np.uint8), 0, reach)
         assert box is not None

@@ -1,7 +1,7 @@
-"""Measure the camera's motion between two frames: track corners, and fit the background's motion to their moves.
+"""Measure the camera's motion between two frames: track corners, and fit the background's motion to their displacements.
 
-Points and moves are complex numbers (right, down) in frame heights from the centre, so one product rotates and scales them.
-The *likeness* of two frames is the share of the texture that is found again.
+Points and displacements (*moves*) are complex numbers, x + iy, in frame heights from the centre, so one multiplication rotates
+and scales them. The *likeness* of two frames is the fraction of their texture that can be tracked from one to the other.
 """
 
 from dataclasses import dataclass, field
@@ -14,40 +14,40 @@ from soundini.base.resize import shrink
 from soundini.scene.postproduction import BLACK_LEVEL, BLANK_DEVIATION
 
 RELIABLE_LIKENESS = 0.25
-"""Likeness from which a match shows which cells belong to the background."""
+"""Minimum likeness for a match to be used to decide which areas belong to the background."""
 
 _WORK_PIXELS = 224 * 126
 """Area at which frames are compared. The lengths below are in pixels of that size."""
 _SIDE_LIMITS = (48, 448)
 _THUMBNAIL_SIZE = (32, 18)
 _CELL_SIDE = 12
-"""Each cell gives one corner."""
+"""Side of a cell of the tracking grid. The strongest corner of each cell is tracked."""
 _PATCH_SIDE = 9
 _NORMALISING_WINDOW = (15, 15)
 """Area in which brightness and contrast are normalised, so that flashes and fades change nothing."""
 _DETAIL_GAIN = 32.0
 """Mean deviation in grey levels of a textured patch after that normalisation."""
 _FULL_CORNER_STRENGTH = 0.002
-"""Smaller eigenvalue from which a corner has its full weight."""
+"""Corner strength (minimum eigenvalue) at which a corner reaches its full weight."""
 _PATCH_ERROR_RAMP = (0.45, 0.7)
 """Two patches match below the first error, and do not above the second. Both are relative to their detail."""
 _MAX_NEIGHBOUR_GAP = 1.5
-"""Difference between the moves of neighbouring corners on one surface."""
+"""Maximum difference between the displacements of neighbouring corners on the same surface."""
 _TOLERANCE = 0.25
-"""Distance from the fitted motion at which a corner has half its weight."""
+"""Error against the fitted motion at which a corner's weight falls to a half."""
 _RELATIVE_TOLERANCE = 0.08
-"""Fraction of the median move that is added to that distance."""
+"""The tolerance grows by this fraction of the median displacement."""
 _HYPOTHESES = 24
-"""Pairs of corners whose motion is tried as the background's."""
+"""Number of corner pairs that RANSAC tries for the background's motion."""
 _TRUST_DECAY = 0.7
-"""Fraction of a cell's trust that is left after a frame."""
+"""Decay per frame of a cell's *trust*, the running estimate of how likely the cell is to show background."""
 _MIN_TRUST = 0.05
 _MIN_CONFIDENCE = 0.05
 _RETRY_LIKENESS = 0.5
-"""Fraction of the recent likeness below which the camera may have jumped."""
+"""Below this fraction of the recent likeness, the camera may have jerked, so tracking is retried with a global shift."""
 _MIN_MOVE = 0.015
-"""A smaller move counts as none, so that noise does not add up."""
-_STOP = (cv2.TERM_CRITERIA_COUNT | cv2.TERM_CRITERIA_EPS, 6, 0.03)
+"""Smaller camera motion is set to zero, so that noise does not accumulate."""
+_TRACKING_CRITERIA = (cv2.TERM_CRITERIA_COUNT | cv2.TERM_CRITERIA_EPS, 6, 0.03)
 
 
 @dataclass(frozen=True)
@@ -55,7 +55,7 @@ class Motion:
     """The movement of the background from one frame to the next.
 
     Args:
-        shift: the move of the frame's centre.
+        shift: the displacement of the frame's centre.
         twist: relative growth as the real part, and clockwise roll in radians as the imaginary part.
     """
 
@@ -74,7 +74,7 @@ class Match:
     """The comparison of two frames.
 
     Args:
-        tracks: right and down of each corner, the same of its move, and the confidence in it: ``float16 [N, 5]``.
+        tracks: x, y, dx, dy and confidence of each tracked corner, ``float16 [N, 5]``.
     """
 
     motion: Motion
@@ -116,7 +116,7 @@ class SmallFrame:
         return self.contrast < BLANK_DEVIATION
 
     def change_from(self, other: SmallFrame) -> float:
-        """Return the mean difference from another frame's colours, relative to the contrast. Bars do not count."""
+        """Return the mean difference from another frame's colours, relative to the contrast. Letterbox bars are ignored."""
         top, bottom, left, right = self.shared_bounds(other)
         area = (bottom - top) * (right - left) / self.detail.size
         change = cv2.norm(self.thumbnail, other.thumbnail, cv2.NORM_L1) / self.thumbnail.size
@@ -133,15 +133,15 @@ class SmallFrame:
         rows, columns = self.cells
         (height, width), half = self.detail.shape, _CELL_SIDE // 2
         strength = cv2.cornerMinEigenVal(shrink(self.detail, (width // 2, height // 2)), 3)
-        cells = strength[: rows * half, : columns * half].reshape(rows, half, columns, half)
-        cells = cells.transpose(0, 2, 1, 3).reshape(rows * columns, -1)
-        down, right = np.divmod(cells.argmax(1), half)
+        strengths = strength[: rows * half, : columns * half].reshape(rows, half, columns, half)
+        strengths = strengths.transpose(0, 2, 1, 3).reshape(rows * columns, -1)
+        down, right = np.divmod(strengths.argmax(1), half)
         row, column = np.divmod(np.arange(rows * columns), columns)
         y = _CELL_SIDE * row + 2 * down
         x = _CELL_SIDE * column + 2 * right
         deviation = cv2.absdiff(self.detail, np.full_like(self.detail, 128))
         detail = cv2.blur(deviation, (_PATCH_SIDE, _PATCH_SIDE))
-        weights = np.minimum(cells.max(1) / _FULL_CORNER_STRENGTH, 1)
+        weights = np.minimum(strengths.max(1) / _FULL_CORNER_STRENGTH, 1)
         return np.stack([x, y], 1).astype(np.float32), weights, detail[y, x] + np.float32(2)
 
     @property
@@ -159,17 +159,17 @@ class SmallFrame:
 
 
 class BackgroundTracker:
-    """Follows the background through a shot.
+    """Tracks the background through a shot.
 
-    The tracker trusts the cells that have lately moved with the background. So an object that enters does not take over, even
-    when it fills most of the frame. Cells near the border count more, since a camera keeps its subject in the middle.
+    The tracker trusts the cells that have recently moved with the background. So an object that enters does not take over, even
+    when it fills most of the frame. Cells near the border weigh more, since a camera keeps its subject in the middle.
 
     Attributes:
-        seen: share of the texture that moved with the background in the last match.
+        visible_share: fraction of the texture that moved with the background in the last match.
     """
 
     def __init__(self) -> None:
-        self.seen = 0.0
+        self.visible_share = 0.0
         self._trust: np.ndarray | float = 0.5
         self._last = Motion()
         self._likeness = 1.0
@@ -184,7 +184,7 @@ class BackgroundTracker:
             jump = _measure_jump(before, after)
             again = _track_corners(before, after, np.full_like(points, jump))
             if (better := _likeness(weights * again[2], again[1])) > likeness:
-                # What has jumped may only pass in front, so the points that were found stay.
+                # What has jumped may be only a foreground object, so keep the points that were already tracked well.
                 is_kept = found > np.maximum(again[1], 0.5)
                 pairs = zip((moves, found, in_view), again, strict=True)
                 moves, found, in_view = (np.where(is_kept, old, new) for old, new in pairs)
@@ -192,15 +192,15 @@ class BackgroundTracker:
         confidence = weights * found * in_view
         used = confidence > _MIN_CONFIDENCE
         if np.count_nonzero(used) < 4:
-            self.seen = 0.0
+            self.visible_share = 0.0
             return Match(Motion(), likeness)
         rim = np.maximum(np.abs(np.real(points)) / before.aspect, np.abs(np.imag(points)))
         votes = confidence * (_MIN_TRUST + self._trust) * (0.25 + 3 * rim**2)
         pixel = float(before.pixel[1])
-        motion, reach = _fit_motion(points[used], moves[used], votes[used], pixel)
+        motion, tolerance = _fit_motion(points[used], moves[used], votes[used], pixel)
         self._likeness += (1 - _TRUST_DECAY) * (likeness - self._likeness)
-        agrees = found * agreement(moves - motion.at(points), 2 * reach)
-        self.seen = _likeness(weights * in_view, agrees)
+        agrees = found * agreement(moves - motion.at(points), 2 * tolerance)
+        self.visible_share = _likeness(weights * in_view, agrees)
         if likeness > RELIABLE_LIKENESS:
             # Trust falls faster than it rises.
             kept = np.where(agrees < self._trust, 1 - _TRUST_DECAY, _TRUST_DECAY)
@@ -210,20 +210,20 @@ class BackgroundTracker:
         return Match(motion, likeness, tracks[used].astype(np.float16))
 
 
-def agreement(error: np.ndarray, reach: float) -> np.ndarray:
-    """Return the weight of points with some error: 1 without error, a half at ``reach``, and soon after nearly 0."""
-    return 1 / (1 + np.square((np.real(error) ** 2 + np.imag(error) ** 2) / reach**2))
+def agreement(error: np.ndarray, tolerance: float) -> np.ndarray:
+    """Return a robust inlier weight per point: 1 at zero error, 0.5 at an error of ``tolerance``, and nearly 0 beyond."""
+    return 1 / (1 + np.square((np.real(error) ** 2 + np.imag(error) ** 2) / tolerance**2))
 
 
 def median_move(moves: np.ndarray, weights: np.ndarray) -> complex:
     """Return the weighted median of some moves, for each axis separately."""
 
-    def of(values: np.ndarray) -> float:
+    def weighted_median(values: np.ndarray) -> float:
         order = values.argsort()
         total = weights[order].cumsum()
         return float(values[order[total.searchsorted(total[-1] / 2)]])
 
-    return complex(of(np.real(moves)), of(np.imag(moves)))
+    return complex(weighted_median(np.real(moves)), weighted_median(np.imag(moves)))
 
 
 def _likeness(weights: np.ndarray, found: np.ndarray) -> float:
@@ -252,7 +252,7 @@ def _track_corners(
             guess[in_view],
             winSize=(_PATCH_SIDE, _PATCH_SIDE),
             maxLevel=2,
-            criteria=_STOP,
+            criteria=_TRACKING_CRITERIA,
             flags=cv2.OPTFLOW_USE_INITIAL_FLOW,
         )
         moves[in_view] = (reached - start[in_view]) * before.pixel
@@ -286,7 +286,7 @@ def _fit_motion(
 ) -> tuple[Motion, float]:
     """Return the motion that most points agree with, in the manner of RANSAC, and the tolerance that was used."""
     count = len(points)
-    reach = _TOLERANCE * pixel + _RELATIVE_TOLERANCE * float(np.sort(np.abs(moves))[count // 2])
+    tolerance = _TOLERANCE * pixel + _RELATIVE_TOLERANCE * float(np.sort(np.abs(moves))[count // 2])
     total = weights.cumsum()
     first = total.searchsorted((np.arange(_HYPOTHESES) + 0.5) * (total[-1] / _HYPOTHESES))
     second = np.roll(first, _HYPOTHESES // 2 - 1)
@@ -294,9 +294,9 @@ def _fit_motion(
     twists = (moves[first] - moves[second]) * apart.conj() / (np.abs(apart) ** 2 + 1e-6)
     twists = np.concatenate([np.zeros(_HYPOTHESES), twists])
     shifts = np.tile(moves[first], 2) - twists * np.tile(points[first], 2)
-    agreeing = agreement(moves - shifts[:, None] - twists[:, None] * points, reach)
+    agreeing = agreement(moves - shifts[:, None] - twists[:, None] * points, tolerance)
     agrees = agreeing[(agreeing @ weights).argmax()]
-    # Ground that passes a moving camera is sheared. That is no roll, so only what happens along the rows counts.
+    # Ground that passes a moving camera is sheared. Shear is not roll, so use only the variation along the rows.
     terms = np.stack([np.ones(count), np.real(points), np.imag(points)], 1)
     shift = twist = 0j
     for _ in range(2):
@@ -304,8 +304,8 @@ def _fit_motion(
         normal = weighted @ terms
         normal += np.diag([1e-9, 1e-4, 1e-4]) * (normal[0, 0] + 1e-9)
         fit = np.linalg.solve(normal, weighted @ moves)
-        agrees = agreement(moves - terms @ fit, reach)
+        agrees = agreement(moves - terms @ fit, tolerance)
         shift, twist, _ = fit.tolist()
     if abs(shift) + abs(twist) / 2 < _MIN_MOVE * pixel:
-        return Motion(), reach
-    return Motion(shift, twist), reach
+        return Motion(), tolerance
+    return Motion(shift, twist), tolerance

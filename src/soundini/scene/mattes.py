@@ -1,4 +1,4 @@
-"""Hold the mattes of a frame, and compute them for a shot: parse a few keyframes, and carry the results along the flow.
+"""Define the mattes of a frame, and compute them for a shot: segment a few keyframes, and warp the results along the flow.
 
 The *parts* of a frame are the scene parser's classes, such as sky and ground. A *figure* is a person, an animal or a vehicle.
 :class:`ParsedMattes` is the default :class:`MatteSource`. Fine mattes and the sources that use SAM build on it.
@@ -39,31 +39,31 @@ from soundini.scene.shot import ShotFootage
 from soundini.scene.stage import Stage
 
 KEYFRAME_STEP = 6
-"""Frames from one parsed frame to the next."""
+"""Interval in frames between the keyframes, which the parser segments."""
 READ_AHEAD = 2 * KEYFRAME_STEP
-"""Most frames that are read before the mattes of the first are yielded. Fine mattes and a fade-in each add as many."""
+"""Maximum number of frames that are buffered before mattes are yielded. Fine mattes and a fade-in each buffer as many again."""
 
 _HALF_CONFIDENCE_DIFFERENCE = 0.08
 """Difference in luminance along the optical flow, in [0, 1], at which the confidence in the flow is 0.5."""
 _MIN_CONFIDENCE = 0.15
 """Without this floor, a pixel would flip between two keyframes that both match it badly."""
 _SAME_SHOT_CONFIDENCE = 0.5
-"""Mean confidence below which a frame does not follow from its neighbour."""
+"""Minimum mean confidence for two neighbouring frames to be treated as continuous."""
 _JUMP_MIN_LOSS = 0.004
-"""Fraction of the frame that the flow loses at a jump cut, beyond ``_JUMP_LOSS_FACTOR`` times the loss nearby."""
+"""At a jump cut, the unmatched fraction of the frame exceeds this plus ``_JUMP_LOSS_FACTOR`` times that of nearby frames."""
 _JUMP_LOSS_FACTOR = 3.0
 _FLICKER_GAIN_RANGE = (1.03, 2.5)
-"""Changes of exposure from one frame to the next that are compensated."""
+"""Range of the frame-to-frame exposure gains that are compensated as flicker."""
 _SMALL_FIGURES_AREA = 0.2
-"""Fraction of the frame up to which figures get a finer flow. Their legs and arms would move with the background."""
+"""Figures below this fraction of the frame get a finer flow. Otherwise their limbs would move with the background."""
 _PREVIOUS_KEYFRAME_WEIGHT = 0.55
-"""Weight of the previous keyframe in the next, where the flow is trusted. It bridges the parser's lapses."""
+"""Weight of the previous keyframe in the next, where the flow is trusted. It smooths over the parser's dropouts."""
 _DARK_ODDS_FACTOR = 3.0
-"""Factor on the odds of figures in the dark, where the parsers doubt heads and limbs."""
-_SPECK_CELLS = 150
-"""Added to both the intersection and the union of figures, so that specks cost no parsing."""
+"""Factor on the odds of figures in the dark, where the parsers give heads and limbs low probabilities."""
+_SPECK_AREA = 150
+"""Pixels added to both the intersection and the union of figures, so that specks do not trigger extra parsing."""
 _CACHE_BYTES = 48 * 2**20
-"""Memory for parsed frames and flows, so that a region and its edit compute them once even without a store."""
+"""Size of the memory cache of parsed frames and flows. With it, masking and editing share them even without a disk cache."""
 
 _PartsAndFlow = tuple[np.ndarray, np.ndarray | None]
 
@@ -73,10 +73,10 @@ class Mattes:
     """The analysis of one frame, at a small size.
 
     Args:
-        parts: probability of each of :data:`~soundini.scene.parts.PARTS` at each place, ``[10, h, w]``.
+        parts: probability of each of :data:`~soundini.scene.parts.PARTS` at each pixel, ``[10, h, w]``.
         figures, outlines: None for a frame that was parsed without its neighbours.
-        flow: from each place to where it was in the frame before (right, down), ``[h, w, 2]``, if that is known.
-        ground_logits: SAM's outline of the ground, of any size, if it was followed.
+        flow: from each pixel to where it was in the frame before (right, down), ``[h, w, 2]``, if that is known.
+        ground_logits: SAM's outline of the ground, of any size, if it was tracked.
     """
 
     parts: np.ndarray
@@ -89,7 +89,7 @@ class Mattes:
     def of_empty_land(
         cls, figures: Sequence[Figure], horizon: float, size: tuple[int, ...]
     ) -> Mattes:
-        """Put exact figures between a sky and a ground that meet at some share of the height."""
+        """Build the mattes of a scene with only sky, ground and the given figures. ``horizon`` is a fraction of the height."""
         parts = np.zeros((len(PARTS), *size), np.float32)
         row = round(horizon * size[0])
         parts[PARTS.index("sky"), :row] = parts[PARTS.index("ground"), row:] = 1
@@ -103,7 +103,7 @@ class Mattes:
         return Layers(self.parts, image, self.figures, self.outlines, self.ground_logits)
 
     def relabel(self, matte: np.ndarray, part: str) -> Mattes:
-        """Assign all that a matte covers to one part, whatever the parser saw there."""
+        """Assign every pixel under a matte to one part, overriding the parser."""
 
         def inside(field: np.ndarray) -> np.ndarray:
             return shrink(matte, field.shape[::-1])
@@ -124,7 +124,7 @@ class Mattes:
         return Mattes(parts, figures, self.outlines and outlines, self.flow, logits)
 
     def with_figure(self, alpha: np.ndarray) -> Mattes:
-        """Add a figure with an exact matte. It counts as an animal."""
+        """Add a figure with an exact matte, and label it as an animal."""
         mattes = self.relabel(alpha, "animal")
         figure = Figure(0, alpha, lowest_row(alpha), exact_part="animal")
         return replace(mattes, figures=(*(mattes.figures or ()), figure))
@@ -144,7 +144,7 @@ class Mattes:
         return self if stage.room == 1 else replace(self.mapped(stage.levelled), flow=None)
 
     def mapped(self, change: Callable[[np.ndarray], np.ndarray]) -> Mattes:
-        """Apply a function that takes any size to all fields but the flow. A figure's foot moves with its lowest row."""
+        """Apply an image transform, which must accept any size, to all fields but the flow. Feet move with the lowest rows."""
 
         def changed(figure: Figure) -> Figure:
             alpha = change(figure.alpha)
@@ -180,14 +180,14 @@ class MatteSource(Protocol):
 
         Args:
             first: number of the first image in the video.
-            tracker: knows the figures of the shot so far. Without a tracker, the foreground is not split into figures.
+            tracker: keeps the figures' identities through the shot. Without a tracker, the foreground is not split into figures.
         """
         ...
 
 
 @dataclass(frozen=True)
 class SizedFrame:
-    """A frame as it was read, brightened at the parser's input size, and as luminance at its output size. All are ``uint8``."""
+    """A frame in three ``uint8`` versions: as read, brightened at the parser's input size, and grey at its output size."""
 
     source: np.ndarray
     resized: np.ndarray
@@ -203,7 +203,7 @@ class SizedFrame:
 
 
 Correct = Callable[[SizedFrame, np.ndarray, Sequence[Carried]], np.ndarray]
-"""Returns the parts of a frame between two keyframes, given the mix of both carried mattes, and the two mattes."""
+"""Corrects the parts of a frame between two keyframes, given the mix of the two warped keyframes, and each of them."""
 
 
 class ParsedMattes[ParserT: Parser]:
@@ -213,8 +213,8 @@ class ParsedMattes[ParserT: Parser]:
     probabilities to the other frames from both sides, and on into the next keyframe. A jump cut gets a keyframe on each side.
 
     Attributes:
-        min_iou: the middle frame is corrected if the figures carried there from both sides overlap less.
-        min_gap_frames: fewest frames between two keyframes for such a correction.
+        min_iou: the middle frame is corrected if the figures warped there from the two keyframes have a lower IoU.
+        min_gap_frames: minimum number of frames between two keyframes for such a correction.
     """
 
     step = KEYFRAME_STEP
@@ -233,8 +233,8 @@ class ParsedMattes[ParserT: Parser]:
 
     def framing(self, shot: ShotFootage, *, is_tabletop: bool = False) -> Framing:
         if shot not in self._framings:
-            glimpses = [self.parts(shot.picture(n)) for n in shot.views]
-            self._framings[shot] = Framing.of(glimpses, is_tabletop=is_tabletop)
+            parsed_views = [self.parts(shot.picture(n)) for n in shot.views]
+            self._framings[shot] = Framing.of(parsed_views, is_tabletop=is_tabletop)
         return self._framings[shot]
 
     def follow(
@@ -254,20 +254,20 @@ class ParsedMattes[ParserT: Parser]:
         return parts
 
     def keyframe(self, frame: SizedFrame, before: Carried | None = None) -> np.ndarray:
-        """Return the parts of a keyframe, given those that are carried there from the previous keyframe."""
+        """Return the parts of a keyframe, blended with ``before``, the previous keyframe warped to this frame."""
         parsed = self.parse(frame)
         if before is None:
             return parsed
         return lerp(parsed, before.matte, _PREVIOUS_KEYFRAME_WEIGHT * before.confidence)
 
     def corrector(self, *ends: tuple[SizedFrame, np.ndarray]) -> Correct:
-        """Return a function that corrects the frames between two keyframes, given these with their parts."""
+        """Return a function that corrects the frames between two keyframes, given each keyframe with its parts."""
         return lambda frame, _, guesses: self.keyframe(frame, guesses[0])
 
     def compute_once(
         self, inputs: Sequence[np.ndarray], compute: Callable[[], np.ndarray]
     ) -> np.ndarray:
-        """Compute an array, unless the memory or the store has it for the same inputs. It is always rounded to ``float16``."""
+        """Compute an array, or load it from the memory or disk cache under a hash of ``inputs``. It is rounded to ``float16``."""
         digest = hashlib.blake2b()
         for each in inputs:
             digest.update(repr(each.shape).encode() + each.tobytes())
@@ -310,7 +310,7 @@ class ParsedMattes[ParserT: Parser]:
     def _parse_group(
         self, first: np.ndarray, frames: list[SizedFrame]
     ) -> tuple[np.ndarray, Callable[[], list[_PartsAndFlow]]]:
-        """Parse the keyframe that ends some frames, given the parts of the keyframe that begins them.
+        """Parse the keyframe at the end of a group of frames, given the parts of the keyframe at its start.
 
         Returns:
             The parts of the last frame, and a function that returns the parts and the flow of all frames after the first.
@@ -359,7 +359,7 @@ class ParsedMattes[ParserT: Parser]:
 def groups_of[FrameT](
     frames: Iterable[FrameT], first: int, step: int = KEYFRAME_STEP
 ) -> Iterator[list[FrameT]]:
-    """Split frames into groups that end with a keyframe, given the number of the first."""
+    """Split frames into groups that end with a keyframe, given the number of the first frame."""
     stream = iter(frames)
     count = 1
     while group := list(islice(stream, count)):
@@ -369,7 +369,7 @@ def groups_of[FrameT](
 
 
 def _find_jump(losses: Sequence[float]) -> int | None:
-    """Return the first frame after a jump cut, given the fraction of the frame that the flow loses in each step."""
+    """Return the first frame after a jump cut, given the fraction of the frame that the flow fails to match in each step."""
     for step, loss in enumerate(losses):
         around = [*losses[max(0, step - 3) : step], *losses[step + 1 : step + 4]]
         if around and loss > _JUMP_MIN_LOSS + _JUMP_LOSS_FACTOR * max(around):
@@ -379,7 +379,7 @@ def _find_jump(losses: Sequence[float]) -> int | None:
 
 def _overlap(*guesses: Carried) -> float:
     earlier, later = (total_share(each.matte, *FOREGROUND) > 0.5 for each in guesses)
-    return ((earlier & later).sum() + _SPECK_CELLS) / ((earlier | later).sum() + _SPECK_CELLS)
+    return ((earlier & later).sum() + _SPECK_AREA) / ((earlier | later).sum() + _SPECK_AREA)
 
 
 def _flows(lights: Sequence[np.ndarray], figures: np.ndarray) -> np.ndarray:
@@ -397,15 +397,15 @@ def _flows(lights: Sequence[np.ndarray], figures: np.ndarray) -> np.ndarray:
 
 
 def _match_exposure(light: np.ndarray, other: np.ndarray) -> np.ndarray:
-    """Give a frame's luminance the exposure of its neighbour, so that a flicker is neither motion nor a cut."""
+    """Scale a frame's luminance to its neighbour's exposure, so that flicker is not mistaken for motion or a cut."""
     ratios = (other[::6, ::6] + 1.0) / (light[::6, ::6] + 1.0)
     gain = float(np.sort(ratios, None)[ratios.size // 2])
-    least, most = _FLICKER_GAIN_RANGE
-    return cv2.convertScaleAbs(light, alpha=gain) if least < max(gain, 1 / gain) < most else light
+    low, high = _FLICKER_GAIN_RANGE
+    return cv2.convertScaleAbs(light, alpha=gain) if low < max(gain, 1 / gain) < high else light
 
 
 class _Warp:
-    """Warps probabilities from one frame to its neighbour, given the flow back from there. Across a cut, the confidence is 0."""
+    """Warps probabilities from frame ``here`` to frame ``there``, given the backward flow. Across a cut, the confidence is 0."""
 
     def __init__(self, here: np.ndarray, there: np.ndarray, flow: np.ndarray) -> None:
         self._places = y, x = flow_ends(flow)
@@ -429,6 +429,6 @@ class _Warp:
 
 
 def matte_source(models: str = EMBEDDED, video: Path | None = None) -> ParsedMattes:
-    """Return the default mattes, by the parser of a pack of models. Results for a ``video`` file are kept in the store."""
+    """Return the default matte source, with the parser of a model pack. Results for a ``video`` file are cached on disk."""
     parser = load_parser(models)
     return ParsedMattes(parser, video and StoredClip(video, parser.fingerprint))

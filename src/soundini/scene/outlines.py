@@ -1,6 +1,6 @@
 """Sharpen the parser's coarse outlines: fit them to the colours of each frame, and then smooth them along the optical flow.
 
-An outline here is the probability of some parts of the scene together, such as ground and water, at a small size.
+An *outline* is a low-resolution map of the summed probability of some parts (classes) of the scene, such as ground and water.
 :class:`soundini.scene.layers.Layers` enlarges it to the frame.
 """
 
@@ -26,7 +26,7 @@ _ABSENT_FIGURE_PROBABILITY = 0.33
 _MIN_FITTED_PROBABILITY = 0.1
 _AVERAGING_SIDE = 9
 _SAMPLE_STEP = 2
-"""Distance between the pixels whose colours are counted."""
+"""Stride of the pixels that enter the colour histograms."""
 _MAX_EDGE_SHIFT = 17
 _FIT_ROUNDS = 3
 _LUMA_BINS = 6
@@ -36,12 +36,12 @@ _CHROMA_RANGE = 0.4
 _MIN_FREQUENCY = 3e-4
 """Added to the frequency of every colour, so that rare colours hardly move an edge."""
 _SCENERY_EVIDENCE_LIMITS = (-6.0, 2.5)
-"""Least and most that a colour adds to a logit. Scenery shrinks more easily than it grows."""
+"""Minimum and maximum that colour adds to a logit. They are asymmetric, so background parts shrink more easily than grow."""
 _FIGURE_EVIDENCE_LIMITS = (-3.0, 3.0)
 _FIGURE_CONTRAST = 1.3
-"""Gain on a figure's probability before colours are compared, so that a white shirt in front of a white wall is no hole."""
+"""Contrast gain on a figure's probability before fitting, so that a white shirt against a white wall leaves no hole."""
 _MAX_LUMINANCE_CHANGE = 0.1
-"""Difference along the flow, in [0, 1], from which a neighbouring frame has no influence on a pixel."""
+"""Luminance difference along the flow, in [0, 1], at which a neighbouring frame's weight for a pixel reaches 0."""
 
 Outlines = Callable[[tuple[str, ...]], np.ndarray | None]
 """Returns the outline of the named parts, or None if they are absent. The result may be shared, so do not change it."""
@@ -53,11 +53,11 @@ def are_figures(names: Sequence[str]) -> bool:
 
 @dataclass(frozen=True, eq=False)
 class FittedOutlines:
-    """The :data:`Outlines` of a single frame, without the figures that have exact mattes. Each is fitted on demand.
+    """The :data:`Outlines` of a single frame, without the figures that have exact mattes. Each is fitted lazily.
 
     Args:
         probabilities: ``[10, h, w]``.
-        picture: of any size, ``uint8`` or in [0, 1].
+        picture: the frame, of any size, ``uint8`` or in [0, 1].
     """
 
     probabilities: np.ndarray
@@ -89,8 +89,8 @@ class FittedOutlines:
         for figure in self.figures:
             if figure.exact_part in names:
                 coarse = np.maximum(coarse - shrink(figure.alpha, coarse.shape[::-1]), 0)
-        least = _ABSENT_FIGURE_PROBABILITY if are_figures(names) else ABSENT_PROBABILITY
-        if coarse.max() < least:
+        threshold = _ABSENT_FIGURE_PROBABILITY if are_figures(names) else ABSENT_PROBABILITY
+        if coarse.max() < threshold:
             return None
         part = cv2.resize(np.asarray(coarse, np.float32), self._bins.shape[::-1])
         box = surroundings(part)
@@ -108,7 +108,7 @@ class SteadyOutlines:
     """The :data:`Outlines` of a frame, averaged with those of the frames on both sides. Fitting by colour flickers.
 
     Args:
-        neighbours: each with the flow from this frame to it, ``[h, w, 2]`` of any size.
+        neighbours: the outlines of each adjacent frame, with the flow from this frame to it, ``[h, w, 2]`` of any size.
     """
 
     current: FittedOutlines
@@ -119,13 +119,13 @@ class SteadyOutlines:
             return current
         steady = current.copy()
         for (other, _), (places, weight) in zip(self.neighbours, self._warps, strict=True):
-            if (theirs := other(names)) is not None:
-                cv2.accumulateProduct(read(theirs, *places) - current, weight, steady)
+            if (neighbour := other(names)) is not None:
+                cv2.accumulateProduct(read(neighbour, *places) - current, weight, steady)
         return steady
 
     @cached_property
     def _warps(self) -> list[tuple[tuple[np.ndarray, np.ndarray], np.ndarray]]:
-        """For each neighbour, where each pixel lies in it, and the weight of its value there."""
+        """For each neighbour, the coordinates at which to sample it, and the weight of each sample."""
         height, width = self.current.light.shape
         warps = []
         for other, flow in self.neighbours:
@@ -146,7 +146,7 @@ def surroundings(part: np.ndarray) -> tuple[slice, ...]:
 
 
 def _colour_bins(image: np.ndarray) -> np.ndarray:
-    """Return the bin of each colour of an image in [0, 1]. The bins are coarse enough to be counted."""
+    """Return the histogram bin of each pixel of an image in [0, 1]. Bins are coarse, so that each gets enough samples."""
     light, *chroma = cv2.split(cv2.cvtColor(image, cv2.COLOR_RGB2YCrCb))
     bins = np.floor(_LUMA_BINS * light).clip(0, _LUMA_BINS - 1)
     for channel in chroma:
@@ -156,7 +156,7 @@ def _colour_bins(image: np.ndarray) -> np.ndarray:
 
 
 def _fit_colours(part: np.ndarray, bins: np.ndarray, evidence: tuple[float, float]) -> np.ndarray:
-    """Move the edges of a part, by how often each colour is seen inside it and around it."""
+    """Refine the edges of a part by comparing the colour histograms inside it and around it."""
     if part.min() > 0.5 or part.max() < 0.5:
         return part
     samples = np.s_[::_SAMPLE_STEP, ::_SAMPLE_STEP]

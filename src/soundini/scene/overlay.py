@@ -11,7 +11,7 @@ from soundini.base.resize import shrink
 
 _OPAQUE_ALPHA = 0.9
 _HALO_WIDTH = 0.008
-"""Distance around an overlay, in frame heights, within which it still disturbs colours and mattes."""
+"""Width of the halo around an overlay that still disturbs colours and mattes, in frame heights."""
 
 
 @dataclass(frozen=True, eq=False)

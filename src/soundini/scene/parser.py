@@ -17,7 +17,7 @@ FOLDER = "scene"
 WEIGHTS_FILE = "scene.safetensors"
 
 CERTAINTY = 1.1
-"""Factor on the logits. Label smoothing leaves the network less sure than it should be."""
+"""Factor on the logits (an inverse temperature). Label smoothing in training leaves the network underconfident."""
 
 _STAGES = ((1, 1), (2, 2), (2, 2), (3, 2), (3, 1), (4, 2), (1, 1))
 """For each stage of EfficientNet-Lite0: its number of blocks, and the stride of the first."""
@@ -55,7 +55,7 @@ class Parser(Protocol):
         return (parts := self.parse_resized(image)), parts
 
     def __call__(self, image: np.ndarray) -> np.ndarray:
-        """Return the probability of each part at each place, as ``float32 [10, h, w]``."""
+        """Return the probability of each part at each pixel, as ``float32 [10, h, w]``."""
         return self.parse_resized(shrink(image, self.input_size(image)))
 
 
@@ -155,7 +155,7 @@ def input_size(image: np.ndarray, pixels: int) -> tuple[int, int]:
 
 
 def load_parser(models: str = EMBEDDED) -> SceneParser:
-    """Load the parser in the folder of a pack, or the embedded one for models that have none of their own."""
+    """Load the parser of a model pack, or the embedded parser if the pack has none."""
     return _load_cached(weights_file(models))
 
 

@@ -1,6 +1,6 @@
 """Name the parts of a scene, which are the classes of the scene parser.
 
-Throughout ``scene/``, ``parts`` or ``shares`` is the probability of each part at each place, ``[10, h, w]``, and ``front`` is
+Throughout ``scene/``, ``parts`` or ``shares`` is the probability of each part at each pixel, ``[10, h, w]``, and ``front`` is
 the probability of all figures together: people, animals and vehicles.
 """
 
@@ -40,7 +40,7 @@ def total_share(shares: np.ndarray, *names: str) -> np.ndarray:
 def with_front(shares: np.ndarray, front: np.ndarray) -> np.ndarray:
     """Rescale the parts so that the figures add up to ``front``, and the scenery to the rest.
 
-    Within each group, the parts keep the proportions that they have at that place or nearby.
+    Within each group, the parts keep the proportions that they have at that pixel or nearby.
     """
     result = np.stack([cv2.scaleAdd(cv2.blur(x, (15, 15)), 0.1, x) + 1e-6 for x in shares])
     for kinds, total in ((IS_FIGURE, front), (~IS_FIGURE, 1 - front)):

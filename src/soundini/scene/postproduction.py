@@ -20,62 +20,62 @@ WHOLE = (0.0, 0.0, 1.0, 1.0)
 """The edges of a frame without bars."""
 
 BLACK_LEVEL = 24
-"""Highest level that counts as black."""
+"""Maximum level that is treated as black."""
 BLANK_DEVIATION = 1.5
-"""Standard deviation of the luminance below which a frame shows nothing."""
+"""A frame is blank if the standard deviation of its luminance is below this."""
 NOISE_LEVELS = 5
-"""Levels by which compression makes a flat area uneven."""
+"""Amplitude of the compression noise in flat areas, in levels."""
 OVERLAY = 0.35
-"""Largest fraction of a frame that logos and captions cover, with their surroundings."""
+"""Maximum fraction of a frame that logos and captions cover, including their margins."""
 TONES = 9
 """Number of evenly spread grey levels at which the tint of a monochrome film is measured."""
 
 _MIN_EVEN_SHARE = 0.8
-"""Fraction of a bar or a title card that has one colour. The rest may be subtitles or a logo."""
+"""Minimum fraction of a bar or a title card that must have one colour. The rest may be subtitles or a logo."""
 _MIN_BLACK_WITH_SUBTITLES = 0.3
-"""Fraction of a bar that is black, if a gap separates its subtitles from the image."""
+"""Minimum black fraction of a bar whose subtitles are separated from the image by a black gap."""
 _MIN_BLACK_OF_GAP = 0.95
-"""Fraction of a line in that gap that is black. Compression leaves ripples on both sides."""
+"""Minimum black fraction of a line of pixels in that gap. Compression leaves ringing on both sides."""
 _MAX_STROKE_WIDTH = 0.02
 """Widest stroke of a letter, as a fraction of the frame's longer side."""
 _MIN_STRAIGHT_SHARE = 0.5
-"""Fraction of a bar's length along which the image begins abruptly. A night sky ends unevenly."""
+"""Minimum fraction of a bar's length that must have a sharp edge. This rejects night skies, whose edges are uneven."""
 _EDGE_BLUR_PIXELS = 2
 _MIN_IMAGE_SHARE = 0.15
-"""Fraction of the frame's side that bars leave for the image."""
+"""Minimum size of the image between the bars, as a fraction of the frame's side."""
 _SAME_OVERLAY_CORRELATION = 0.6
 
 _FADED_CONTRAST = 0.25
-"""Fraction of the shot's contrast below which a fade takes its frames."""
+"""A fade must bring the contrast below this fraction of the shot's peak contrast."""
 _MIN_FADE_RISE = 0.02
-"""Fraction by which the contrast rises within ``_FADE_RISE_FRAMES`` while a shot fades in."""
+"""Minimum relative rise in contrast within ``_FADE_RISE_FRAMES`` during a fade-in."""
 _FADE_RISE_FRAMES = 4
 _MAX_FADE_FRAMES = 60
 _MAX_FLASH_FRAMES = 6
 
 _COLOUR_FILM_LEVELS = 2.5
-"""Levels by which some pixels of a colour film differ from the usual tint of their brightness."""
+"""A film is in colour if some pixels differ by more levels than this from the mean tint at their brightness."""
 _TINT_TOLERANCE = 0.06
-"""Fraction of a tint that is tolerated in addition, since video stores colour more coarsely than luminance."""
+"""Extra tolerance as a fraction of the tint, since video stores chroma more coarsely than luminance."""
 _SEPIA_WARMTH_LEVELS = 60
-"""Levels by which sepia has more red than blue."""
+"""Red minus blue of a full sepia tint, in levels."""
 _SEPIA_FRINGE_LEVELS = 6.0
 """Further tolerance for sepia, whose edges get coloured fringes."""
 _SEPIA_HIGHLIGHTS = np.array([(245, 210, 155), (255, 255, 245)])
 """Range of the colours in which sepia clips."""
 _SEPIA_CLIP_LEVELS = 16
-"""Levels by which that clipping changes their tint."""
+"""Maximum change of tint that this clipping causes, in levels."""
 
 _BACKDROP_SIDE = 128
-"""Longer side in pixels at which a plain backdrop has no grain."""
+"""Longer side in pixels to which an image is downscaled, so that a plain backdrop loses its grain."""
 _MIN_PAPER_SHARE = 0.3
-"""Fraction of both the upper and the lower third of a screen recording that has the colour of its page."""
+"""Minimum fraction of both the upper and the lower third that has the page's colour in a screen recording."""
 
 
 def find_image_edges(frames: Sequence[np.ndarray]) -> Edges:
     """Return where the image lies between the bars, given some frames of a shot.
 
-    Bars that are not black count only as a pair with an image all along them, since a sky or a studio's wall can be as even.
+    Coloured bars are accepted only as an opposite pair with image along their whole length, since a sky or a wall can be as flat.
     """
     light = [cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY) for frame in frames]
     if (edges := _black_edges(light)) != WHOLE:
@@ -89,7 +89,7 @@ def find_image_edges(frames: Sequence[np.ndarray]) -> Edges:
 
 
 def _erase_writing(light: np.ndarray) -> np.ndarray:
-    """Erase thin strokes on black, with their ripples. A line of text would pass for the edge of the image."""
+    """Erase thin strokes on black, and the ringing around them. A line of text would be mistaken for the edge of the image."""
     side = 1 + 2 * max(1, round(_MAX_STROKE_WIDTH * max(light.shape) / 2))
     square = np.ones((side, side), np.uint8)
     backdrop = cv2.morphologyEx(light, cv2.MORPH_OPEN, square)
@@ -119,7 +119,7 @@ def _black_edges(frames: Sequence[np.ndarray]) -> Edges:
 
 
 def _bar_thickness(lines: np.ndarray) -> float:
-    """Return how many of the first lines of pixels are a bar, to a fraction of a line."""
+    """Return the thickness of the bar at the start of some lines of pixels, with subpixel precision."""
     levels = np.median(lines[:, ::8], 1)
     if levels.min() > BLACK_LEVEL or len(lines) < 8 * _EDGE_BLUR_PIXELS:
         return 0.0
@@ -127,7 +127,7 @@ def _bar_thickness(lines: np.ndarray) -> float:
     dark = (lines <= black + NOISE_LEVELS).mean(1)
     darker = np.maximum(dark[:-_EDGE_BLUR_PIXELS], dark[_EDGE_BLUR_PIXELS:])
     lit = runs(darker < 1 - _MIN_STRAIGHT_SHARE)
-    # What is lit before the longest run is writing, or else a part of a dark image.
+    # Bright lines before the longest bright run are either text or part of a dark image.
     for first, _ in sorted(lit, key=lambda run: run[0] - run[1])[:1] + lit[:1]:
         # Compression leaves ripples in the bar, so the edge is where the light rises most.
         light = lines[: first + 4 * _EDGE_BLUR_PIXELS].mean(1) - black
@@ -164,7 +164,7 @@ def within(edges: Sequence[float], size: Sequence[int]) -> tuple[slice, slice]:
 
 
 def find_overlays(light: np.ndarray) -> np.ndarray:
-    """Find the frames that are blank but for a logo or a caption, which also lies over the scene next to them.
+    """Find the frames that are blank except for a logo or a caption that also appears over the adjacent scene.
 
     Shape:
         ``light``: small copies, ``uint8 [T, h, w]``; returns where the overlay is in those frames, ``bool [T, h, w]``.
@@ -177,9 +177,9 @@ def find_overlays(light: np.ndarray) -> np.ndarray:
         mark = cv2.dilate(differs.view(np.uint8), np.ones((3, 3))) > 0
         if 0 < mark.mean() <= OVERLAY:
             marks[frame] = mark
-    for (frame, mark), way in product(marks.items(), (-1, 1)):
-        if not found[frame].any() and _lies_over(light[frame::way][:_MAX_FADE_FRAMES], mark):
-            for each, overlay in zip(light[frame::-way], found[frame::-way], strict=True):
+    for (frame, mark), step in product(marks.items(), (-1, 1)):
+        if not found[frame].any() and _lies_over(light[frame::step][:_MAX_FADE_FRAMES], mark):
+            for each, overlay in zip(light[frame::-step], found[frame::-step], strict=True):
                 if each[~mark].std() >= BLANK_DEVIATION:
                     break
                 overlay |= mark
@@ -214,10 +214,10 @@ def measure_fades(light: np.ndarray) -> np.ndarray:
         lowest = start + int(contrast[start:stop].argmin())
         veil = 255.0 * (mean[lowest] > 127.5)
         is_blank = ((contrast < BLANK_DEVIATION) & (np.abs(mean - veil) <= BLACK_LEVEL))[start:stop]
-        gone = start + np.flatnonzero(is_blank) if is_blank.any() else np.array([lowest])
+        faintest = start + np.flatnonzero(is_blank) if is_blank.any() else np.array([lowest])
         shown = np.ones(count)
-        shown[gone] = 1 - is_blank.any()
-        for ramp in (np.arange(gone[0], -1, -1), np.arange(gone[-1], count)):
+        shown[faintest] = 1 - is_blank.any()
+        for ramp in (np.arange(faintest[0], -1, -1), np.arange(faintest[-1], count)):
             ramp = ramp[: _count_rising(contrast[ramp])]
             if _is_fade(light[ramp], veil):
                 shown[ramp] = np.minimum(shown[ramp], contrast[ramp] / contrast[ramp[-1]])
@@ -239,7 +239,7 @@ def _count_rising(contrast: np.ndarray) -> int:
 
 
 def _is_fade(light: np.ndarray, veil: float) -> bool:
-    """Return whether some frames, ``[T, N]``, fade in from a veil. A camera that tilts down from the sky makes no fade."""
+    """Return whether some frames, ``[T, N]``, fade in from a veil. A camera that tilts down from the sky is not a fade."""
     contrast = light.std(1)
     if contrast[-1] < BLANK_DEVIATION or contrast[0] > _FADED_CONTRAST * contrast[-1]:
         return False
@@ -275,12 +275,12 @@ def monochrome_tones(images: Sequence[np.ndarray]) -> np.ndarray | None:
 def is_card(image: np.ndarray) -> bool:
     """Return whether an image is nearly all of one flat colour, as a title card is."""
     colors = image[::2, ::2].reshape(-1, 3)
-    is_ground = np.abs(colors - np.median(colors, 0)).max(1) <= NOISE_LEVELS
-    return bool(is_ground.mean() >= _MIN_EVEN_SHARE)
+    is_background = np.abs(colors - np.median(colors, 0)).max(1) <= NOISE_LEVELS
+    return bool(is_background.mean() >= _MIN_EVEN_SHARE)
 
 
 def is_page(image: np.ndarray) -> bool:
-    """Return whether one exact grey runs through an image from top to bottom. An overexposed sky is only at the top."""
+    """Return whether an image looks like a screen recording: one exact grey fills much of its top and (unlike a sky) bottom."""
     colors = image[::2, ::2]
     light = cv2.cvtColor(colors, cv2.COLOR_RGB2GRAY)
     is_paper = np.abs(light.astype(int) - np.bincount(light.ravel()).argmax()) <= 1

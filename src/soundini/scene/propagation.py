@@ -1,6 +1,6 @@
 """Propagate a matte from keyframes to the frames between them.
 
-The scene parser, followed objects and tracked masks all do it here, each with its own optical flow. To *carry* a matte is to
+Scene parsing, object tracking and mask tracking all use this module, each with its own optical flow. To *carry* a matte is to
 warp it along that flow from frame to frame.
 """
 
@@ -27,7 +27,7 @@ Move = Callable[[Carried, int, int], Carried]
 """Moves a matte from one frame to its neighbour, given their numbers."""
 
 Guesses = Sequence[tuple[Carried, Carried]]
-"""For each frame between two keyframes, what is carried there from the first and from the last."""
+"""For each frame between two keyframes, the mattes carried there from the first and from the last keyframe."""
 
 FindKeyframe = Callable[[Sequence[int], Guesses], tuple[int, np.ndarray] | None]
 """Returns the index of a further keyframe among some frames, and its matte; or None if the guesses are good enough."""
@@ -52,11 +52,11 @@ def propagate(
     """Yield the mattes between two keyframes: both are carried to each frame, and mixed by distance and confidence.
 
     Args:
-        forwards: what :func:`carry` yields for the first keyframe. Callers often have it already.
+        forwards: what :func:`carry` yields for the first keyframe. Callers have often computed it already.
         last: the matte of the last keyframe.
         frames: the frame numbers from one keyframe to the other, in either direction of time.
         find_keyframe: may split the frames at a further keyframe.
-        reverse: reverses what is carried from the last keyframe. The default holds it all in memory.
+        reverse: reverses the order of the mattes carried from the last keyframe. The default buffers them all in memory.
     """
     backwards = reverse(carry(last, frames[:0:-1], move))
     guesses = zip(islice(forwards, len(frames) - 2), backwards, strict=True)
@@ -74,7 +74,7 @@ def propagate(
 
 
 def mix(earlier: Carried, later: Carried, progress: float) -> np.ndarray:
-    """Mix what is carried to a frame from both sides, given the fraction of the way to the later keyframe."""
+    """Blend the two mattes carried to a frame. ``progress`` runs from 0 at the earlier keyframe to 1 at the later."""
     early = (1 - progress) * (earlier.confidence + _MIN_WEIGHT)
     late = progress * (later.confidence + _MIN_WEIGHT)
     return lerp(earlier.matte, later.matte, late / (early + late))

@@ -1,4 +1,4 @@
-"""Hold what is known of one shot: its bars, fades and tint, the camera's path, and small copies of a few frames.
+"""Describe one analysed shot: its letterbox bars, fades and tint, the camera's path, and small copies of a few frames.
 
 The *stage* is the image that effects draw on: a frame without its bars, fade and roll (:mod:`soundini.scene.stage`). A *match*
 is the motion between two frames, and points are complex numbers (:mod:`soundini.scene.matching`).
@@ -30,28 +30,28 @@ from soundini.scene.postproduction import (
 from soundini.scene.stage import Stage
 
 CLEAR_OPACITY = 0.8
-"""Opacity from which a fading frame shows the scene well enough to be analysed."""
+"""Minimum opacity for a frame in a fade to be analysed."""
 BY_FRAME = ("fades", "is_hidden", "dissolved", "marks")
 """The fields of a shot that have an entry for each frame."""
 
 _MAX_SAMPLES = 4
-"""Copies in which bars and tints are looked for."""
+"""Maximum number of frame copies that are searched for bars and tints."""
 _MAX_VIEWS = 8
 _MIN_ROLL = np.radians(2.0)
 """A shot that rolls less is not levelled."""
 _MAX_ROLL = np.radians(20.0)
 _ROLL_LIKENESS_RAMP = (0.5, 0.8)
-"""Likeness of two frames over which the weight of their roll rises from 0 to 1."""
+"""The weight of a measured roll rises from 0 to 1 as the likeness of the two frames grows across this range."""
 _MIN_PAN_DEVIATION = 0.1
-"""Standard deviation of the camera's sideways position, in frame heights, from which it pans rather than shakes."""
+"""Minimum standard deviation of the camera's horizontal position, in frame heights, for a pan as opposed to shake."""
 _ROLL_DECAY_DISTANCE = 0.3
-"""Frame heights of panning after which a third of the measured roll is left."""
+"""Panning distance, in frame heights, over which the accumulated roll decays to 1 / e."""
 _SHAKE_FRAMES = 25
 """Frames over which the shaking of a camera averages out."""
 _MAX_SCROLL_SLANT = 0.03
-"""Movement across the direction of scrolling, relative to that along it. No hand holds a camera so straight."""
-_MARK_STEP_LEVELS = 8
-"""Grey levels that count as one brightness in the checksum of a frame."""
+"""Maximum ratio of sideways to lengthwise motion in a scrolling page. A handheld camera never moves this straight."""
+_HASH_STEP_LEVELS = 8
+"""Quantisation step, in grey levels, of the brightness in a frame's checksum."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -62,14 +62,14 @@ class ShotFootage:
         first: number of its first frame in the part of the video that was read.
         frame_aspect: displayed width of a frame divided by its height.
         tones: the colours of a monochrome film from black to white, or None for a colour film.
-        matches: of each frame but the last with the next.
+        matches: the motion from each frame to the next, so one fewer than there are frames.
         fades: the opacity of the scene in each frame, and the grey level that it fades to: ``[T, 2]``.
         is_hidden: whether a flash, a dissolve or something else hides the scene in each frame.
-        dissolved: the share of the later shot in each frame of a dissolve, and 0 in all others.
+        dissolved: the mixing weight of the later shot in each frame of a dissolve, and 0 in all others.
         marks: a checksum of each frame, which does not depend on the size at which the video is read.
         copies: small JPEG copies of some frames that show the scene, by frame number.
         is_level: whether the stage undoes the camera's roll.
-        idle: the runs of frames that no sound edits. Nothing is looked for in them.
+        idle: the runs of frames that no sound edits. They are not analysed further.
     """
 
     first: int
@@ -99,10 +99,10 @@ class ShotFootage:
         return ~np.isin(range(len(self)), [frame for run in self.idle for frame in run])
 
     def only_where(self, is_edited: np.ndarray, *, keeps_copies: bool) -> ShotFootage:
-        """Return the shot with only some frames edited. Each run of edited frames is extended to hold a copy.
+        """Return the shot with only some frames edited. Each edited run is extended to include a frame with a copy.
 
         Args:
-            keeps_copies: whether the copies of idle frames stay too.
+            keeps_copies: whether to keep the copies of idle frames too.
         """
         is_edited, frames = is_edited.copy(), np.array([*self.copies])
         for first, stop in runs(is_edited):
@@ -140,9 +140,9 @@ class ShotFootage:
     def copy(self, frame: int) -> np.ndarray:
         return _decode(self.copies[frame])
 
-    def sample_images(self, most: int) -> dict[int, np.ndarray]:
-        """Return up to ``most`` evenly spread copies without their bars, by frame number."""
-        frames = spread_evenly(list(self.copies), most)
+    def sample_images(self, max_count: int) -> dict[int, np.ndarray]:
+        """Return up to ``max_count`` evenly spread copies without their bars, by frame number."""
+        frames = spread_evenly(list(self.copies), max_count)
         return {frame: self.stage(frame).inside(self.copy(frame)) for frame in frames}
 
     @property
@@ -173,13 +173,13 @@ class ShotFootage:
 
     @cached_property
     def moved(self) -> np.ndarray:
-        """Shift of the scene on the stage since the first frame (right, down), in its heights: ``[T, 2]``."""
-        way = np.cumsum([0j, *(self._shifts * self._stage_factors[1:])])
-        return np.stack([np.real(way), np.imag(way)], 1)
+        """Cumulative shift of the scene on the stage since the first frame (right, down), in stage heights: ``[T, 2]``."""
+        path = np.cumsum([0j, *(self._shifts * self._stage_factors[1:])])
+        return np.stack([np.real(path), np.imag(path)], 1)
 
     @cached_property
     def zoom(self) -> np.ndarray:
-        """Factor by which the scene has grown since the first frame, between a half and two."""
+        """Factor by which the scene has grown since the first frame, clipped to [0.5, 2]."""
         growth = np.cumsum([0, *(match.motion.twist.real for match in self.matches)])
         return np.exp(growth.clip(-np.log(2), np.log(2)))
 
@@ -199,8 +199,8 @@ class ShotFootage:
 
     @cached_property
     def _shrink_factor(self) -> float:
-        most = float(np.abs(self._roll).max())
-        return float(np.cos(most) + max(self.aspect, 1 / self.aspect) * np.sin(most))
+        max_roll = float(np.abs(self._roll).max())
+        return float(np.cos(max_roll) + max(self.aspect, 1 / self.aspect) * np.sin(max_roll))
 
     @cached_property
     def _roll(self) -> np.ndarray:
@@ -223,9 +223,9 @@ class ShotFootage:
         return roll.clip(-_MAX_ROLL, _MAX_ROLL) * (np.abs(roll).max() >= _MIN_ROLL)
 
 
-def spread_evenly(frames: Sequence[int], most: int) -> list[int]:
-    """Choose up to ``most`` frames, beginning with the first."""
-    count = min(most, len(frames))
+def spread_evenly(frames: Sequence[int], max_count: int) -> list[int]:
+    """Choose up to ``max_count`` evenly spaced frames, beginning with the first."""
+    count = min(max_count, len(frames))
     return [frames[number * len(frames) // count] for number in range(count)]
 
 
@@ -243,10 +243,10 @@ def analyse_shots(
 
     Args:
         spans: the first frame of each shot, and one past its last.
-        matches: of each frame with the one before.
+        matches: the motion to each frame from the previous frame.
         thumbnails: the luminance of each frame, ``uint8 [T, h, w]``.
         overlays: where a logo or a caption lies on an otherwise blank frame, ``bool [T, h, w]``.
-        copies: of some frames, at least one in each shot, as JPEG.
+        copies: small JPEG copies by frame number, at least one in each shot.
     """
     shots: list[ShotFootage] = []
     for first, stop in spans:
@@ -260,7 +260,7 @@ def analyse_shots(
         if edges == WHOLE and shots and all(has_bars(each, shots[-1].edges) for each in samples):
             edges = shots[-1].edges
         inside = _between_bars(thumbnails, edges)
-        # The blank frame that a shot comes out of belongs to the one before.
+        # A fade-in starts from a blank frame, which belongs to the previous shot.
         was_blank = inside[first - 1].std() < BLANK_DEVIATION or overlays[first - 1].any()
         lead = int(first > 0 and was_blank)
         is_free = ~_between_bars(overlays[first - lead : stop], edges).any(0)
@@ -281,11 +281,11 @@ def analyse_shots(
                 shown,
                 is_hidden[first:stop] | (dissolved[first:stop] > 0),
                 dissolved[first:stop],
-                _marks(inside[first:stop]),
+                _checksums(inside[first:stop]),
                 {n - first: copies[n] for n in kept if shown[n - first, 0] >= clear},
             )
         )
-    if any(shot.tones is None for shot in shots):  # a white title makes no film monochrome
+    if any(shot.tones is None for shot in shots):  # a colour film's title cards are not toned
         return [replace(s, tones=None) if s.tones is not None and s.is_card else s for s in shots]
     return shots
 
@@ -293,7 +293,7 @@ def analyse_shots(
 def pack_shots(shots: Sequence[ShotFootage]) -> tuple[dict[str, np.ndarray], list[Any]]:
     """Turn shots into arrays and JSON values, without rounding."""
     arrays: dict[str, np.ndarray] = {}
-    facts = []
+    metadata = []
     for shot in shots:
         motions = [(match.motion.shift, match.motion.twist) for match in shot.matches]
         fields = {
@@ -304,12 +304,11 @@ def pack_shots(shots: Sequence[ShotFootage]) -> tuple[dict[str, np.ndarray], lis
         }
         arrays |= {f"{shot.first} {name}": x for name, x in fields.items() if x is not None}
         likeness = [match.likeness for match in shot.matches]
-        facts.append((shot.first, shot.frame_aspect, shot.edges, likeness, list(shot.copies)))
-    return arrays, facts
+        metadata.append((shot.first, shot.frame_aspect, shot.edges, likeness, list(shot.copies)))
+    return arrays, metadata
 
 
-def unpack_shots(arrays: Mapping[str, np.ndarray], facts: Sequence[Any]) -> list[ShotFootage]:
-    """Read what :func:`pack_shots` returned."""
+def unpack_shots(arrays: Mapping[str, np.ndarray], metadata: Sequence[Any]) -> list[ShotFootage]:
     return [
         ShotFootage(
             first,
@@ -326,12 +325,12 @@ def unpack_shots(arrays: Mapping[str, np.ndarray], facts: Sequence[Any]) -> list
             arrays[f"{first} marks"],
             {frame: arrays[f"{first} copy {frame}"] for frame in copies},
         )
-        for first, frame_aspect, edges, likeness, copies in facts
+        for first, frame_aspect, edges, likeness, copies in metadata
     ]
 
 
 def _scrolls(matches: Sequence[Match]) -> bool:
-    """Return whether a shot moves, and mostly exactly horizontally or vertically."""
+    """Return whether a shot moves like a scrolling page: mostly exactly horizontally or vertically."""
     shifts = [sorted((abs(m.motion.shift.real), abs(m.motion.shift.imag))) for m in matches]
     straight = sum(along for across, along in shifts if across < _MAX_SCROLL_SLANT * along)
     return straight > 0.5 * sum(along for _, along in shifts)
@@ -346,10 +345,10 @@ def _between_bars(light: np.ndarray, edges: Edges) -> np.ndarray:
     return inside[:, 1:-1, 1:-1] if min(inside.shape[1:]) > 2 else inside
 
 
-def _marks(light: np.ndarray) -> np.ndarray:
+def _checksums(light: np.ndarray) -> np.ndarray:
     """Make a checksum of each thumbnail from the rough brightness of its upper and lower half."""
-    above, below = (half.mean((1, 2)) // _MARK_STEP_LEVELS for half in np.array_split(light, 2, 1))
-    return (above * (256 // _MARK_STEP_LEVELS) + below).astype(int)
+    above, below = (half.mean((1, 2)) // _HASH_STEP_LEVELS for half in np.array_split(light, 2, 1))
+    return (above * (256 // _HASH_STEP_LEVELS) + below).astype(int)
 
 
 def _decode(jpeg: np.ndarray) -> np.ndarray:

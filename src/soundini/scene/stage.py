@@ -20,7 +20,7 @@ class Stage:
     """How one frame is turned into its stage, and back.
 
     Args:
-        edges: of the image between the bars.
+        edges: left, top, right and bottom of the image between the bars, as fractions of the frame.
         pixel_aspect: width of a pixel divided by its height.
         roll: radians by which the scene is turned clockwise in the frame.
         room: factor by which the image is scaled down, so that all of it fits on the stage once it is level.
@@ -37,7 +37,7 @@ class Stage:
 
     @classmethod
     def of(cls, row: np.ndarray) -> Stage:
-        """Read what :attr:`row` returned."""
+        """Rebuild a stage from the numbers in :attr:`row`."""
         left, top, right, bottom, *others = row.tolist()
         return cls((left, top, right, bottom), *others)
 
@@ -61,7 +61,7 @@ class Stage:
         return frame
 
     def size_of(self, frame_size: tuple[int, int]) -> tuple[float, float]:
-        """Return the height and width of the image in square pixels. The finer direction keeps its pixels."""
+        """Return the height and width of the image in square pixels. Neither side is downscaled."""
         rows, columns = within(self.edges, frame_size)
         return self.squared((rows.stop - rows.start, columns.stop - columns.start))
 
@@ -87,7 +87,7 @@ class Stage:
         return cv2.addWeighted(image, 1 / self.shown, image, 0, -lost / self.shown)
 
     def put_back(self, drawn: np.ndarray, staged: np.ndarray, fitted: np.ndarray) -> np.ndarray:
-        """Apply the change from ``staged`` to ``drawn`` to the image ``fitted``, with its roll and fade. All are ``uint8``."""
+        """Transfer an edit from the stage to the frame: add ``drawn - staged``, with roll and fade, to ``fitted`` (``uint8``)."""
         if self.room == self.shown == 1:
             return drawn
         change = cv2.subtract(drawn, staged, dtype=cv2.CV_16S)

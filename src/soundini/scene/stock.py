@@ -1,7 +1,6 @@
-"""Make what is drawn look as if the same camera had filmed it: match black and white, sharpness, motion blur and grain.
+"""Make drawn effects look filmed by the same camera: match its black and white levels, sharpness, motion blur and grain.
 
-The *stock*, as in film stock, holds these measurements of one frame. Levels run from 0 to 255. The *steepness* of edges is
-their contrast over a short gap of pixels, relative to that over a long gap.
+Levels run from 0 to 255. The *steepness* of edges is their contrast over a short gap of pixels, relative to that over a long gap.
 """
 
 import math
@@ -16,25 +15,25 @@ from soundini.base.resize import shrink
 from soundini.base.seeds import Draws
 
 _MEASURED_ROW_STEP = 24
-_OUTLIER_SHARE = 0.002  # of the pixels are darker than black, and as many brighter than white
-_MAX_BLACK_LEVEL = 16  # a frame without darker pixels just shows nothing black
+_OUTLIER_SHARE = 0.002  # fraction of pixels ignored at each end when measuring black and white
+_MAX_BLACK_LEVEL = 16  # a higher minimum only means that the frame contains nothing black
 _MIN_WHITE_LEVEL = 240
-_KNEE_SLOPE = 0.6  # contrast that is left close to black and white
-_UNSEEN_LEVELS = 5  # by which a drawing may pass black and white unnoticed
-_SOFTNESS_RAMP = (0.33, 0.27)  # steepness over which the softness rises from 0 to 1
+_KNEE_SLOPE = 0.6  # slope of the tone curve near black and white
+_TOLERATED_LEVELS = 5  # a drawing may exceed the black and white levels by this much unnoticed
+_SOFTNESS_RAMP = (0.33, 0.27)  # softness goes from 0 to 1 across this range of steepness
 _MAX_SOFTENING_PIXELS = 1.0
-_DEFOCUS_RAMP = (0.36, 0.15)  # steepness over which a background goes out of focus
+_DEFOCUS_RAMP = (0.36, 0.15)  # the same for the defocus of the background
 _MAX_DEFOCUS_PIXELS = 2.8  # at 480p
-_MAX_SHUTTER = 0.8  # fraction of the time from frame to frame
+_MAX_SHUTTER = 0.8  # maximum exposure time, as a fraction of the frame interval
 _MIN_BLUR_PIXELS = 2.0
-_BLUR_PER_EDGE_WIDTH = 1.4  # the sharpest edges count most, and stand still or are highlights
+_BLUR_PER_EDGE_WIDTH = 1.4  # the sharpest edges dominate, and those are static or highlights
 _GRAIN_PATCH_PIXELS = 16
-_FLAT_PATCH_SHARE = 0.01  # of the patches show nothing but grain
-_MIN_GRAIN_LEVELS = 1.0  # less cannot be seen
-_MAX_GRAIN_LEVELS = 6.0  # more is texture
-_COVERING_LEVELS = 60  # a drawing that changes a pixel so much hides the footage's grain
+_FLAT_PATCH_SHARE = 0.01  # fraction of the patches that is assumed to contain only grain
+_MIN_GRAIN_LEVELS = 1.0  # weaker grain is invisible
+_MAX_GRAIN_LEVELS = 6.0  # anything stronger is texture
+_COVERING_LEVELS = 60  # a drawing that changes a pixel by this much hides the original grain
 _TILE_SIDE = 256
-_WELL_LIT_LEVEL = 150  # of the highlights, from which a material gets its full light
+_WELL_LIT_LEVEL = 150  # highlight level at which new content gets its full exposure
 _MIN_EXPOSURE = 0.12
 
 
@@ -72,20 +71,21 @@ class CameraLook:
     def filmed(
         self, source: np.ndarray, drawn: np.ndarray, time: float, pan: np.ndarray | None = None
     ) -> np.ndarray:
-        """Match what was drawn into an image to the footage. Both are ``uint8 [H, W, 3]``, and what was not drawn stays.
+        """Match the look of ``drawn``, which is ``source`` plus an effect, to the footage. Other pixels are not changed.
 
         Args:
-            pan: the kernel of :func:`motion_blur`, unless the drawing has that already.
+            source, drawn: ``uint8 [H, W, 3]``.
+            pan: the kernel from :func:`motion_blur`, or None if the drawing is already motion-blurred.
         """
         smears = (0, 0) if pan is None else (1 / pan.sum(axis).max() - 1 for axis in (0, 1))
         lengths = [1 + max(_MAX_SOFTENING_PIXELS * self.softness, smear) for smear in smears]
         if max(lengths) > 1.1:
-            drawn = _no_sharper(source, drawn, lengths)
+            drawn = _limit_sharpness(source, drawn, lengths)
         # Values near black and white go back towards the source's, but not beyond them.
-        if self.black > _UNSEEN_LEVELS:
+        if self.black > _TOLERATED_LEVELS:
             toe = cv2.convertScaleAbs(drawn, alpha=_KNEE_SLOPE, beta=self.black)
             drawn = cv2.max(drawn, cv2.min(source, toe, toe), toe)
-        if self.white < 255 - _UNSEEN_LEVELS:
+        if self.white < 255 - _TOLERATED_LEVELS:
             offset = self.white - 255 * _KNEE_SLOPE
             shoulder = cv2.convertScaleAbs(drawn, alpha=_KNEE_SLOPE, beta=offset)
             drawn = cv2.min(drawn, cv2.max(source, shoulder, shoulder), shoulder)
@@ -105,7 +105,7 @@ class CameraLook:
 
 
 def exposure_of(image: np.ndarray, mask: np.ndarray) -> float:
-    """Return the exposure for something new inside a mask, up to 1, by the highlights there or in the whole image."""
+    """Return the exposure, up to 1, for new content inside a mask, from the highlights there or in the whole image."""
     light = shrink(image, (32, 32)).max(2)
     weights = shrink(mask, (32, 32))
     highlights = (np.quantile(each, 0.9) for each in (light, light[weights >= weights.max() / 2]))
@@ -113,7 +113,7 @@ def exposure_of(image: np.ndarray, mask: np.ndarray) -> float:
 
 
 def defocus_of(light: np.ndarray, background: np.ndarray) -> float:
-    """Return the deviation in pixels by which an image in [0, 1] is out of focus behind its figures."""
+    """Estimate the defocus of the background of a grey image in [0, 1], as the sigma of a Gaussian in pixels."""
     unit = max(1.0, min(light.shape) / 480)
     size = round(light.shape[1] / unit), round(light.shape[0] / unit)
     light = 255 * shrink(light, size)
@@ -127,11 +127,11 @@ def motion_blur(
 ) -> np.ndarray | None:
     """Return the kernel of the blur that a ``uint8`` image shows behind its figures, or None if it shows none.
 
-    The shutter's time is unknown, so the length is read from how much wider edges are along the motion than across it.
+    The shutter time is unknown, so the length is estimated from how much wider edges are along the motion than across it.
 
     Args:
-        front: the alpha of those figures, of any size.
-        motion: of the scene since the frame before (right, down), in image heights.
+        front: the alpha of the figures (people, animals and vehicles), of any size.
+        motion: the shift of the scene since the previous frame (right, down), in image heights.
     """
     if (longest := _MAX_SHUTTER * len(image) * math.hypot(*motion)) < _MIN_BLUR_PIXELS:
         return None
@@ -164,7 +164,7 @@ def _steepness(light: np.ndarray, short: int, long: int) -> float:
 
 
 def _gaussian_like(length: float) -> tuple[int, float]:
-    """Return the size and the deviation of a Gaussian that is like the mean over a length, which need not be whole.
+    """Return the kernel size and the sigma of a Gaussian that approximates a box filter of a fractional length.
 
     OpenCV filters bytes with a Gaussian ten times as fast as with any other kernel.
     """
@@ -176,16 +176,16 @@ def _gaussian_like(length: float) -> tuple[int, float]:
 
 def _grain(light: np.ndarray) -> float:
     """Return the standard deviation of the noise in the flattest patches of some rows."""
-    bends = np.abs(np.diff(light, 2)).ravel()
-    if not (count := len(bends) // _GRAIN_PATCH_PIXELS):
+    second_differences = np.abs(np.diff(light, 2)).ravel()
+    if not (count := len(second_differences) // _GRAIN_PATCH_PIXELS):
         return 0.0
-    patches = bends[: count * _GRAIN_PATCH_PIXELS].reshape(count, -1).mean(1)
+    patches = second_differences[: count * _GRAIN_PATCH_PIXELS].reshape(count, -1).mean(1)
     # In the flattest patches of white noise, the second difference is about its standard deviation.
     return min(float(np.sort(patches)[int(_FLAT_PATCH_SHARE * count)]), _MAX_GRAIN_LEVELS)
 
 
-def _no_sharper(source: np.ndarray, drawn: np.ndarray, lengths: list[float]) -> np.ndarray:
-    """Blur what is drawn over a length along both axes, but keep as much fine structure as the source has at each pixel."""
+def _limit_sharpness(source: np.ndarray, drawn: np.ndarray, lengths: list[float]) -> np.ndarray:
+    """Blur the drawing by a length per axis, but let each pixel keep as much fine detail as the source has there."""
     (wide, across), (high, down) = map(_gaussian_like, lengths)
     blur = partial(cv2.GaussianBlur, ksize=(wide, high), sigmaX=across, sigmaY=down)
     soft, detail = blur(drawn), cv2.absdiff(source, blur(source))

@@ -20,19 +20,19 @@ _WORK_SIDE = 160
 _MAX_HOLE_SIZE = (21, 21)
 """Width and height of the largest hole that is closed, in pixels at that size."""
 _EDGE_REACH = 0.018
-"""Distance by which an outline may be wrong, as a fraction of the image's longer side."""
+"""Maximum error of an outline that is corrected, as a fraction of the image's longer side."""
 _BYSTANDER_AREA_RAMP = (0.12, 0.25)
 """A figure is dropped below the first area and kept above the second. Both are relative to the largest figure."""
 _MIN_FIGURE_SHARE = 0.01
-"""Share of an alpha that a connected area needs to become a figure."""
+"""Minimum fraction of a matte's area for a connected component to become a figure."""
 _MIN_TABLE_SHARE = 0.05
-"""Share of a table's alpha that a connected area needs to count as its far edge."""
+"""Minimum fraction of the table's area for a connected component to be used in locating the far edge."""
 _FUSION_BOX_SIDES = (0.07, 0.011)
 """Side of the box filter in each round of blur fusion, as a fraction of the image's longer side."""
 
 
 def subject_alpha(layers: Layers, kinds: tuple[str, ...] = LIVING) -> np.ndarray:
-    """Return the alpha of the figures near the camera. Distant figures would float, so they go with the background."""
+    """Return the alpha of the figures near the camera. Distant figures would float, so they are replaced with the background."""
     alpha = layers.of(*kinds)
     small = fit_within(alpha, _WORK_SIDE)
     labels = label_areas(small > FIGURE_SHARE)
@@ -50,7 +50,7 @@ def subject_alpha(layers: Layers, kinds: tuple[str, ...] = LIVING) -> np.ndarray
 
 
 def parsed_cast(layers: Layers) -> list[Figure]:
-    """Return the figures that stay when the whole scene is replaced. This is the fallback for edits without SAM."""
+    """Return the figures to keep when the whole scene is replaced. This is the fallback for edits without SAM."""
     return as_figures(subject_alpha(layers, FOREGROUND))
 
 
@@ -69,14 +69,14 @@ def without_holes(alpha: np.ndarray) -> np.ndarray:
 
 def things_alpha(layers: Layers) -> np.ndarray:
     """Return the alpha of the figures in a tabletop shot, and of the things that they hold or that stand on the table."""
-    # SAM may have followed a piece of the wall, so the parser has to see a thing nearby too.
+    # SAM may have tracked a piece of the wall, so require the parser to detect an object nearby too.
     is_near = cv2.dilate(total_share(layers.shares, "other"), np.ones((5, 5)))
     things = cv2.min(layers.of("other"), shrink(is_near, layers.front.shape[::-1]))
     return refine_edge(layers.picture, smoothstep(layers.front + things, 0.3, 0.7))
 
 
 def table_alpha(layers: Layers) -> np.ndarray:
-    """Return the alpha of the table. The parser outlines cups too widely, and takes a wooden wall for more table."""
+    """Return the alpha of the table. The parser outlines cups too widely, and mistakes a wooden wall for the table."""
     alpha = refine_edge(layers.picture, layers.ground)
     if large := pieces(fit_within(alpha, _WORK_SIDE) > 0.5, _MIN_TABLE_SHARE):
         rows = np.any(large, (0, 2))

@@ -73,24 +73,24 @@ def track_masks(
 
     After the last keyframe its mask is moved forward, frame by frame. Between two keyframes, the earlier mask is moved forward
     and the later one backward, and they are mixed by their distance in time. Before the first keyframe, its mask is moved
-    backward. The frames between two keyframes wait on disk, so memory does not grow with their number.
+    backward. The frames between two keyframes are buffered on disk, so memory does not grow with their number.
 
     Args:
-        keyframes: numbers of those of the frames that have a mask, at least one.
+        keyframes: the numbers of the frames that have a mask, at least one.
         frames: the frames from number ``first`` on.
     """
     last = max(keyframes)
     mask: np.ndarray | None = None
     previous: np.ndarray | None = None
-    with Reel() as stretch:
+    with Reel() as buffered:
         for number, frame in enumerate(map(_shrink_for_flow, frames), first):
             if number <= last:
-                stretch.append(frame)
+                buffered.append(frame)
             if number in keyframes:
                 after = mask_at(number)
-                yield from _between(stretch, mask, after)
-                stretch.clear()
-                stretch.append(frame)
+                yield from _between(buffered, mask, after)
+                buffered.clear()
+                buffered.append(frame)
                 mask = after
                 yield mask
             elif number > last and mask is not None and previous is not None:
@@ -105,7 +105,7 @@ def _shrink_for_flow(frame: np.ndarray) -> np.ndarray:
 
 
 def _between(reel: Reel, before: np.ndarray | None, after: np.ndarray) -> Iterator[np.ndarray]:
-    """Yield the masks of the frames between the first and the last. Without a mask ``before``, the first gets one too."""
+    """Yield the masks between the first and the last frame of ``reel``. If ``before`` is None, include the first frame."""
 
     def move(carried: Carried, here: int, there: int) -> Carried:
         return Carried(move_mask(carried.matte, reel[here], reel[there]))
@@ -128,7 +128,7 @@ class Reel:
     """A list of images in a temporary file, so that they can be read backwards and memory does not grow.
 
     Args:
-        suffix: of the format in which they are stored.
+        suffix: the file extension of the image format in which they are stored.
     """
 
     def __init__(self, suffix: str = ".bmp") -> None:

@@ -17,11 +17,11 @@ from soundini.scene.objects.outlined import outline_ground
 from soundini.scene.tracking import FLOW_SIDE
 
 _REPORTED_FRAMES = 50
-"""Frames that are read between two events, while no mask is ready."""
+"""Interval in frames between progress events while the video is being analysed."""
 
 
 class NothingFoundError(MaskError):
-    """What a mask names is not in the frames."""
+    """The object or the part of the scene that a mask names does not appear in the frames."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -29,16 +29,16 @@ class ClipToMask:
     """A part of a file, or an array of frames.
 
     Args:
-        models: whose parser finds the parts of the scene.
-        given_size: height and width to which shapes, marks and mask files refer.
+        models: the model pack whose scene parser is used.
+        given_size: height and width in which the user's shapes, points and mask files are given.
         frame_size: height and width of the masks.
-        side: most pixels of a side of the frames that are edited.
+        side: maximum side in pixels of the frames that are edited.
         video: the file, to whose frames mask files are matched.
         first: number of the first frame.
         stop: one past the last, or None for the end of the video.
         whole: ``first`` and ``stop`` of the edited part, if the frames are an excerpt of it.
         length: the number of frames, if that is known before they are read.
-        is_rough: whether no network follows anything, and the mattes are quick whatever the settings say.
+        is_rough: whether to skip SAM and use quick mattes, regardless of the settings.
     """
 
     reader: FootageReader
@@ -59,7 +59,7 @@ class ClipToMask:
         return repeat(None, len(footage.frames)) if footage else self.reader.frames(FLOW_SIDE)
 
     def reading(self) -> Generator[MaskMade, None, Footage]:
-        """Read the shots, for masks that depend on them. Stop iterating to cancel."""
+        """Analyse the shots, yield progress events, and return the analysis. Stop iterating to cancel."""
         if self.reader.recall(FLOW_SIDE) is None:
             for done, _ in enumerate(self.reader.frames(FLOW_SIDE), 1):
                 if done % _REPORTED_FRAMES == 0:
@@ -90,7 +90,7 @@ class ClipToMask:
         return longer
 
     def pictures(self) -> Iterator[np.ndarray]:
-        """Decode the frames as they are edited. A photograph has one."""
+        """Decode the frames at the size at which they are edited. A photograph has one frame."""
         footage = self.reader.read(FLOW_SIDE)
         count = 1 if footage.is_still else len(footage.frames)
         return self.reader.pictures(self.side, range(count))

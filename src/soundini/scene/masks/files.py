@@ -39,18 +39,18 @@ _IMAGE_SUFFIXES = {
 """Suffixes of files that must be images. Other files in a folder are examined, and ignored if they are not images."""
 _PHOTO_SUFFIXES = {".jpg", ".jpeg"}
 _MAX_DIGITS = 9
-"""Digits of a frame number at most."""
+"""Maximum number of digits in a frame number."""
 _TIME_ROUNDING_SECONDS = 0.002
 _MAX_RUNS = 8
-"""Runs of frames that a message names at most."""
+"""Maximum number of frame ranges that a message lists."""
 
 
 class Masks:
-    """The masks in a file or folder. Its content decides what it is, not its name.
+    """The masks in a file or folder. The format is detected from the content, not from the name.
 
     The images of a folder are matched to frames by the numbers in their names, which begin at 0 or 1, or by their order. An
-    animation or a video is matched frame by frame if it has as many frames as the video, and otherwise by time. One that
-    was exported for a part, or is as long as the edited one, begins with that part.
+    animation or a video is matched frame by frame if it has as many frames as the video, and otherwise by time. If it
+    was exported for a part of the video, or is as long as the edited part, it starts at that part.
 
     Args:
         path: an image, an animation, a video, or a folder of images.
@@ -59,7 +59,7 @@ class Masks:
         inverted: whether black is edited, so that the masks may be all black.
         stop: one past the last frame that needs a mask; None for all of the video.
         first: the frame at which the edited part begins.
-        is_correction: whether they are kept or added. Then they may be all black or all white.
+        is_correction: whether the masks subtract from or add to a region. They may then be all black or all white.
 
     Attributes:
         still: the one mask of all frames, float32 ``[H, W]`` in [0, 1]; None if frames have different masks.
@@ -104,7 +104,7 @@ class Masks:
             self._align(video, range(len(video))[first:stop], count, is_timed=is_timed)
 
     def _open(self, part: slice) -> tuple[int, bool]:
-        """Find out what kind of mask the path is. Return the number of its images, and whether they have times."""
+        """Detect the mask's format. Return the number of its images, and whether they have timestamps."""
         path, size, video = self.path, self._size, self._video
         if path.is_dir():
             self.files = _images_in(path, video, part)
@@ -133,7 +133,7 @@ class Masks:
         return len(movie), True
 
     def _align(self, video: Video, part: range, count: int, *, is_timed: bool) -> None:
-        """Match masks that are not as many as the frames: find their first frame, and whether to match them by time."""
+        """Align masks whose count differs from the video's: find their first frame, and decide whether to match them by time."""
         movie, path = self._movie, self.path
         edges = np.array([*video.times(), video.end], float)
         mask_times = np.zeros(0)
@@ -153,7 +153,7 @@ class Masks:
         is_counted = not is_timed
         if exported is not None:
             self._first = exported
-        elif part and part.start and _is_of_part(count, mask_times, edges, part):
+        elif part and part.start and _fits_part(count, mask_times, edges, part):
             self._first = part.start
             is_counted |= count == len(part)
             self.notes.append(
@@ -198,7 +198,7 @@ class Masks:
         return self._meaning.mask(read_image(self.files[frame], self._size))
 
     def lacking(self, missing: list[int], lacks_all: bool = False) -> MaskError:
-        """Return the error for a folder without images of some frames, or of all edited ones."""
+        """Return the error for a folder that has no images for some frames, or for any of the edited frames."""
         if lacks_all:
             return MaskError(
                 "the mask folder {folder} has no image for frames {frames}, counted from 0: its names count "
@@ -217,7 +217,7 @@ class Masks:
         )
 
     def _are_layers(self, count: int, stop: int | None) -> bool:
-        """Return whether a file has too few images for frames. They are then layers, of which the first counts."""
+        """Return whether a file has too few images to be frames. They are then treated as layers, and only the first is used."""
         if self._video is None or 2 * count > min(stop or len(self._video), len(self._video)):
             return False
         self.notes.append(
@@ -246,24 +246,24 @@ class Masks:
         return (image for _, image in images)
 
     def _match_by_time(self, start: int) -> Iterator[Picture]:
-        """Yield for each frame of the video the image that is shown at its middle. The last one stays a little longer."""
+        """Yield for each frame of the video the image that is shown at its middle. The last image is held briefly."""
         assert self._video is not None
         times = list(itertools.islice(self._video.times(), self._first, None))
         times = [time - times[0] for time in times[start - self._first :]]
         steps = [b - a for a, b in itertools.pairwise(times)]
         half = (sorted(steps)[len(steps) // 2] if steps else 1 / self._video.info.frame_rate) / 2
         images = self._images()
-        here = next(images)
-        there = next(images, None)
+        current = next(images)
+        upcoming = next(images, None)
         longest = Fraction(0)
         for time in times:
-            while there is not None and there[0] <= time + half:
-                longest = max(longest, there[0] - here[0])
-                here = there
-                there = next(images, None)
-            if there is None and time > here[0] + max(longest, 2 * half) * 2:
+            while upcoming is not None and upcoming[0] <= time + half:
+                longest = max(longest, upcoming[0] - current[0])
+                current = upcoming
+                upcoming = next(images, None)
+            if upcoming is None and time > current[0] + max(longest, 2 * half) * 2:
                 return
-            yield here[1]
+            yield current[1]
 
     def _check_levels(self, inverted: bool) -> None:
         """Refuse masks that are all black or all white. Reading stops as soon as both are found."""
@@ -304,11 +304,11 @@ def read_mask_image(path: Path, size: tuple[int, int]) -> np.ndarray:
     return meaning.mask(image)
 
 
-def _is_of_part(count: int, mask_times: np.ndarray, edges: np.ndarray, part: range) -> bool:
-    """Return whether masks are as many or as long as the frames from the start of a part, to its end or to the video's.
+def _fits_part(count: int, mask_times: np.ndarray, edges: np.ndarray, part: range) -> bool:
+    """Return whether the masks' count or duration fits the span from the part's start to its end, or to the video's end.
 
     Args:
-        own: seconds at which each mask begins and the last one ends; empty if they have no times.
+        mask_times: seconds at which each mask begins and the last one ends; empty if they have no times.
         edges: the same for the frames of the video.
     """
     is_as_many = count in (len(part), len(edges) - 1 - part.start)
@@ -356,14 +356,14 @@ def _images_in(folder: Path, video: Video | None, part: slice) -> dict[int, Path
 
 
 def _by_time(files: Sequence[Path], video: Video) -> dict[int, Path]:
-    """Match images at an even rate to unevenly spaced frames. Return nothing if their number does not fit."""
+    """Match images at a constant rate to a video with a variable frame rate. Return nothing if their number does not fit."""
     rate = video.even_rate
     if rate is None:
         return {}
     indices = [round(time * rate) for time in video.times()]
     last = indices[-1]
-    most = max(last + math.ceil(rate), math.ceil(video.end * rate))
-    if len(files) <= len(indices) or not last < len(files) <= most:
+    max_count = max(last + math.ceil(rate), math.ceil(video.end * rate))
+    if len(files) <= len(indices) or not last < len(files) <= max_count:
         return {}
     return {frame: files[index] for frame, index in enumerate(indices)}
 
@@ -421,7 +421,7 @@ def _frame_numbers(files: Sequence[Path], video: Video | None) -> Sequence[int]:
     Numbers count from 1 if there is a 1 and no 0, or if they go up to the number of frames. Otherwise they count from 0. If they
     span exactly as many frames as the video has, the lowest number is the first frame.
     """
-    numbers = _numbers(files)
+    numbers = _numbers_in_names(files)
     if numbers is None:
         return range(len(files))
     first = numbers[0]
@@ -437,7 +437,7 @@ def _frame_numbers(files: Sequence[Path], video: Video | None) -> Sequence[int]:
 
 def _find_unclear_name(files: Sequence[Path]) -> str | None:
     """Return the name of a file whose frame number is missing or repeated, or None. Files are in natural order."""
-    if len(files) < 2 or _numbers(files) is not None:
+    if len(files) < 2 or _numbers_in_names(files) is not None:
         return None
     groups = [re.findall(r"\d+", path.stem) for path in files]
     usual = max({len(group) for group in groups}, key=[len(group) for group in groups].count)
@@ -446,7 +446,7 @@ def _find_unclear_name(files: Sequence[Path]) -> str | None:
     odd = [path.name for path, group in zip(files, groups, strict=True) if len(group) != usual]
     if odd:
         return odd[0]
-    if len(set(map(tuple, groups))) == 1:  # names that differ in letters have numbers as a part
+    if len(set(map(tuple, groups))) == 1:  # the names differ only in letters
         return None
     columns = [[int(text) for text in texts] for texts in zip(*groups, strict=True)]
     frames = max(columns, key=lambda numbers: len(set(numbers)))
@@ -454,7 +454,7 @@ def _find_unclear_name(files: Sequence[Path]) -> str | None:
     return next(repeated, files[0].name)
 
 
-def _numbers(files: Sequence[Path]) -> list[int] | None:
+def _numbers_in_names(files: Sequence[Path]) -> list[int] | None:
     """Return the last number in the names that rises from file to file, or None if there is no such number."""
     if len(files) < 2:
         return None

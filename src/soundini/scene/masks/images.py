@@ -1,4 +1,4 @@
-"""Read the raw values of masks from image files, NumPy arrays and COCO's JSON, whatever the files are called.
+"""Read the raw values of masks from image files, NumPy arrays and COCO's JSON, regardless of the files' names.
 
 :mod:`soundini.scene.masks.values` then decides what the values mean.
 """
@@ -35,11 +35,11 @@ from soundini.scene.masks.shapes import shape_mask
 from soundini.scene.masks.values import Picture
 
 ARRAY = "NPY"
-"""Name for arrays of NumPy. Their images have no times, like those of a TIFF."""
+"""Format name for NumPy arrays. Like the pages of a TIFF, their images have no timestamps."""
 _NUMPY = b"\x93NUMPY"
 _JSON = re.compile(r"\s*(\{\s*[\"}]|\[\s*[\[\]{\d-])")
 _DARK_LEVEL = 32
-"""Colours of a palette below this level count as black."""
+"""Palette colours below this level are treated as black."""
 _MAX_JSON_BYTES = 64 * 2**20
 _MIN_POLYGON_NUMBERS = 6
 
@@ -105,7 +105,7 @@ def read_image(path: Path, frame_size: tuple[int, int]) -> Picture:
 
 
 def read_images(path: Path, frame_size: tuple[int, int]) -> Iterator[tuple[Fraction, Picture]]:
-    """Read a file of several images, each with its time in seconds. Those of an array are a second apart."""
+    """Read a file of several images, each with its time in seconds. The images of an array are a second apart."""
     if _is_array(path):
         for number, values in enumerate(_load_array(path)):
             yield Fraction(number), _of_array(path, values, frame_size)
@@ -121,7 +121,7 @@ def read_images(path: Path, frame_size: tuple[int, int]) -> Iterator[tuple[Fract
 
 
 def check_size(path: Path, size: tuple[int, int], frame_size: tuple[int, int]) -> None:
-    """Refuse a mask that has another size than the video. Sizes are height and width."""
+    """Refuse a mask whose size differs from the video's. Sizes are height and width."""
     if size != frame_size and size[0] * size[1] > MAX_PIXELS:
         raise MaskError(
             "the mask {file} is {width}x{height}, too large; make it as large as the video",
@@ -185,7 +185,7 @@ def of_image(image: Image.Image) -> Picture:
 
 
 def _black_first(indices: np.ndarray, palette: np.ndarray) -> np.ndarray:
-    """Renumber indices so that black is 0, the background. Programs that save space sort palettes in other ways."""
+    """Renumber indices so that black is 0, the background. Image optimisers reorder palettes."""
     black = np.flatnonzero(palette.max(1) < _DARK_LEVEL)
     is_black = np.isin(indices, black)
     if 0 in black or not is_black.any():
@@ -194,7 +194,7 @@ def _black_first(indices: np.ndarray, palette: np.ndarray) -> np.ndarray:
 
 
 def of_rgb(rgb: np.ndarray, alpha: np.ndarray | None = None) -> Picture:
-    """Make an image from red, green and blue. It is grey if all channels are equal."""
+    """Wrap RGB values as a mask image. It is grey if all channels are equal."""
     if (rgb[..., :1] == rgb[..., 1:]).all():
         return Picture(rgb[..., 0], "grey", alpha)
     return Picture(rgb, "colour", alpha)
@@ -282,7 +282,7 @@ def _annotations(path: Path, content: Any, frame_size: tuple[int, int]) -> list[
 
 
 def _shape_of(annotation: Any) -> Any:
-    """Return the polygons or run lengths of an annotation. If it has neither, as after detection, its box becomes a polygon."""
+    """Return the polygons or run lengths of an annotation. If it has neither, as in detection results, use its box."""
     if not isinstance(annotation, dict):
         return annotation
     shape = annotation.get("segmentation", None if "bbox" in annotation else annotation)
@@ -316,7 +316,7 @@ def _coco_shape(path: Path, shape: object, frame_size: tuple[int, int]) -> np.nd
 def _decode_rle(text: str) -> list[int]:
     """Decode COCO's compressed run lengths.
 
-    A letter holds five bits, the lowest first. From the third run on, differences are stored.
+    A character holds five bits, the lowest first. From the third run on, differences are stored.
     """
     runs: list[int] = []
     value = shift = 0

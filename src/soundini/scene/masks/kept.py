@@ -8,7 +8,7 @@ from soundini.scene.masks.spool import MaskSpool
 
 @dataclass(frozen=True, eq=False)
 class KeptMatte:
-    """The alpha of one kept thing in each frame, and the way in which the user named it.
+    """The alpha of one kept object in each frame. ``way`` says how the user specified the object.
 
     Args:
         is_whole: whether the user pointed at it, or painted it in one frame. Water then covers none of it, not even its feet.

@@ -30,16 +30,16 @@ from soundini.scene.objects.prompts import Prompt
 from soundini.scene.shot import ShotFootage
 
 SUBJECT = "subject"
-"""Stands for the main subject of each shot."""
+"""The mark that selects the main subject of each shot."""
 _NOT_PREFIX = "not:"
-"""Begins a point that takes away."""
+"""Prefix of a negative point, which removes an area from the object."""
 SHORTEST_LOSS = 0.15
-"""Seconds for which an object must be missing before it is reported."""
+"""Minimum time in seconds for which an object must be missing to be reported."""
 _JUMP_GROUP_SECONDS = 0.5
-"""Several jumps within this time are reported as one."""
+"""Jumps of the mask to a look-alike within this time are reported as one."""
 
 Begun = Callable[[range, Followed], None]
-"""Gets the rows of a shot, and the mattes of the object in it while they are still being stored."""
+"""Callback that receives the rows of a shot, and the object's mattes while they are still being stored."""
 
 
 @dataclass(frozen=True)
@@ -57,7 +57,7 @@ class Mark:
 
 
 def parse_marks(text: str, size: tuple[int, int]) -> tuple[list[Mark], bool]:
-    """Parse marks that are joined by semicolons, and return whether ``subject`` is among them.
+    """Parse marks that are joined by semicolons, and also return whether ``subject`` is among them.
 
     Args:
         size: height and width of the frames, for marks in pixels.
@@ -130,15 +130,15 @@ def following_marks(
     part: range | None = None,
     is_rough: bool = False,
 ) -> Generator[MaskMade, None, FollowedObjects]:
-    """Follow the object that some marks name. Stop iterating to cancel; what is done is kept.
+    """Track the object that some marks select, and yield progress. Stop iterating to cancel; finished frames stay cached.
 
     Args:
         size: see :func:`parse_marks`.
-        notes: a list to which doubts are added, one line each.
-        during: ``sound.during`` of the effect on it.
-        option: by which the marks were given, for messages.
-        part: the frames that are edited, if more were read. Shots outside them are left aside.
-        is_rough: follow it by colours and motion, even if the network is installed.
+        notes: a list to which warnings for the user are appended, one line each.
+        during: the ``sound.during`` setting of the effect on the object.
+        option: the name of the option that holds the marks, for messages.
+        part: the frames that are edited, if more were read. Shots outside them are skipped.
+        is_rough: whether to track by colours and motion even if SAM is installed.
 
     Raises:
         MaskError: a mark cannot be read, is outside the frames, or is on nothing.
@@ -174,7 +174,7 @@ def following_marks(
                 'run in your clone of soundini: pip install ".[objects]", and then: soundini weights fetch objects'
             )
         )
-    doubts = list(_report_doubts(marks, footage, rows, size, during))
+    warnings = list(_report_ambiguities(marks, footage, rows, size, during))
     try:
         objects = yield from _follow_shots(reader, prompts, network, begun)
     except MaskError as error:
@@ -190,9 +190,9 @@ def following_marks(
                         "time": float(footage.times[row]),
                     },
                 )
-                raise NothingFoundError("{problems}", problems=(missed, *doubts)) from None
+                raise NothingFoundError("{problems}", problems=(missed, *warnings)) from None
         raise
-    notes += doubts + _report_losses(objects, rows, option) + _report_jumps(objects, rows, option)
+    notes += warnings + _report_losses(objects, rows, option) + _report_jumps(objects, rows, option)
     return objects
 
 
@@ -202,7 +202,7 @@ def _follow_shots(
     network: ObjectNetwork | None,
     begun: Begun,
 ) -> Generator[MaskMade, None, FollowedObjects]:
-    """Follow the object through each shot that has prompts, as far as its frames are edited."""
+    """Track the object through the edited frames of each shot that has prompts."""
     footage = reader.read(READ_SIDE)
     total = sum(len(footage.rows_of(shot)) for shot in prompts)
     report = partial(MaskMade, total=total, is_following=True)
@@ -220,10 +220,10 @@ def _follow_shots(
     return FollowedObjects(footage, found)
 
 
-def _report_doubts(
+def _report_ambiguities(
     marks: Sequence[Mark], footage: Footage, rows: range, size: tuple[int, int], during: str
 ) -> Iterator[Message]:
-    """Yield a note for each mark that may mean another box or another frame."""
+    """Yield a note for each mark by which the user may have meant another box or another frame."""
     first, second, last = (float(footage.times[row]) for row in (rows[0], rows[0] + 1, rows.stop))
     begin = next((begin for begin, end in parse_during(during) if end > first), first)
     for mark in marks:

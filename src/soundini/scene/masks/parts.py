@@ -30,9 +30,9 @@ _SEPARATOR = re.compile(r"\s*[,;+&/]\s*|\s+(?:and\s+)?")
 _MIN_MENTIONED_AREA = 0.005
 """Fraction of the video that a part must fill to be mentioned in a message."""
 _MASK_RAMP = (0.35, 0.65)
-"""Probabilities of a part over which its mask rises from 0 to 1."""
+"""A part's mask rises from 0 to 1 as its probability grows across this range."""
 _TIGHT_MARGIN = 0.15
-"""Added to both probabilities where a tight mask grows beyond its fitted edge."""
+"""Added to both ends of ``_MASK_RAMP`` where a tight mask is extended beyond its fitted edge."""
 
 
 def parts_of(frame: np.ndarray, mattes: MatteSource) -> np.ndarray:
@@ -42,12 +42,12 @@ def parts_of(frame: np.ndarray, mattes: MatteSource) -> np.ndarray:
 
 
 def has_alpha(names: str) -> bool:
-    """Return whether a region ends at the outlines of figures, so that its mask is their alpha."""
+    """Return whether the names are all figures or ``background``, so that the mask is the figures' alpha or its inverse."""
     return _PARTS_WITH_ALPHA.issuperset(names_in(names))
 
 
 def shows_ground(names: str) -> bool:
-    """Return whether a region takes the alpha of the ground, or a part of it."""
+    """Return whether the names include ground or water, so that the mask uses the ground's alpha."""
     named = names_in(names)
     return BACKGROUND not in named and not {*GROUND}.isdisjoint(named)
 
@@ -63,7 +63,7 @@ def names_in(text: str) -> list[str]:
 
 
 def known_names(text: str) -> list[str]:
-    """Return the names in a text, and refuse any that is no part of a scene."""
+    """Return the names in a text, and refuse any that is not a part of a scene."""
     names = names_in(text)
     unknown = [name for name in names if name not in (*_NAMEABLE, BACKGROUND)]
     if unknown or not names:
@@ -122,8 +122,8 @@ def _up_to_figures(layers: Layers, names: list[str]) -> np.ndarray:
         cv2.blur(layers.shares[np.isin(PARTS, parts)].sum(0), (3, 3)) for parts in (names, others)
     )
     # Elsewhere the fitted edge is better, as for a sky behind twigs.
-    seen = (named / (1.05 - hidden) - _TIGHT_MARGIN) * np.clip(8 * hidden, 0, 1)
-    extended = np.maximum(mask, _threshold(cv2.resize(seen, mask.shape[::-1])))
+    visible = (named / (1.05 - hidden) - _TIGHT_MARGIN) * np.clip(8 * hidden, 0, 1)
+    extended = np.maximum(mask, _threshold(cv2.resize(visible, mask.shape[::-1])))
     return extended * np.maximum(1 - 3 * layers.of(*others), 0)
 
 
@@ -145,9 +145,9 @@ def masks_of_parts(
     Args:
         names: such as ``sky``, ``person,animal`` or ``Plants and buildings``. ``background`` is everything but people.
         tight: whether the masks reach up to the outlines of people, animals and vehicles, without a rim.
-        mattes: what finds the parts; by default the embedded parser.
+        mattes: the matte source; by default the embedded parser.
         first: number of the first frame in its video.
-        by_frame: other names for each frame.
+        by_frame: names for each frame that override ``names`` unless they are empty.
 
     Raises:
         MaskError: a part is unknown, or no frame shows any of them.
@@ -159,7 +159,7 @@ def masks_of_parts(
 def named_masks(
     names: str, frames: Iterable[Seen], *, tight: bool = True, by_frame: Sequence[str] = ()
 ) -> Iterator[np.ndarray]:
-    """Yield the mask of some parts in each frame, or an empty one without mattes. See :func:`masks_of_parts`."""
+    """Yield the mask of some parts in each frame, or an empty mask if it has no mattes. See :func:`masks_of_parts`."""
     wanted = known_names(names)
     is_found = False
     areas = np.zeros(len(PARTS))

@@ -25,7 +25,7 @@ _FORM = {
     "polygon": "x1,y1,x2,y2,x3,y3,...",
 }
 _MAX_COORDINATE = 1e12
-"""Pixels. Sums of larger coordinates overflow."""
+"""Maximum coordinate in pixels. Sums of larger coordinates overflow."""
 _SUBPIXEL_BITS = 4
 _SUPERSAMPLING = 4
 _DECIMALS = 6
@@ -33,11 +33,11 @@ _DECIMALS = 6
 _MIN_RAMP_PIXELS = 1e-3
 """A narrower ramp ends before the next pixel, and dividing by its width overflows."""
 _MAX_HOLE_RAMP = 0.25
-"""Fraction of the way to the middle of a hole that the soft edge covers at most."""
+"""Maximum width of the feathered edge inside a hole, as a fraction of the distance to the hole's centre."""
 _MAX_SPARED_AREA = 0.1
-"""If a mask leaves out less of the frame, all of that is taken for the outline of an object, even in a corner."""
+"""If a mask excludes less than this fraction of the frame, all of the excluded area is treated as an object, even in a corner."""
 _MAX_OVERHANG = 0.1
-"""Share of a box's side that may lie beyond the frame without a note to the user."""
+"""Fraction of a box's side that may lie beyond the frame without a note to the user."""
 _TINT = np.array([255, 96, 0], np.float32)
 
 
@@ -165,10 +165,10 @@ def feather(mask: np.ndarray, pixels: float, *, spares: bool = False) -> np.ndar
 
     The ramp is a raised cosine of the distance to the region, so the effect keeps its full strength inside, and nothing farther
     away is touched. A level between 0 and 1 stays where it is higher than the ramp. In a small hole the ramp is shorter, so
-    that what was left out stays as it is.
+    that the excluded area is not edited.
 
     Args:
-        spares: whether holes, and dents at the border, get no ramp at all. They are then taken for the outlines of objects.
+        spares: whether holes, and dents at the border, are treated as the outlines of objects, and get no ramp.
     """
     margin = round(pixels / _MAX_HOLE_RAMP) + 2  # a hole that is deeper has the whole ramp
     if pixels < _MIN_RAMP_PIXELS or (box := box_above(mask >= 0.5, 0, margin)) is None:

@@ -13,10 +13,10 @@ from soundini.base.boxes import Box, bounds
 class MaskSpool:
     """A list of masks, ``[H, W]`` in [0, 1], which are compressed on disk.
 
-    Levels are rounded to 1/255, and 0 stays 0. A mask that serves successive frames is stored once.
+    Levels are rounded to 1/255, and 0 stays 0. A mask that is repeated for successive frames is stored once.
 
     Attributes:
-        bounds: what each mask covers, None where it is empty.
+        bounds: the bounding box of each mask, or None if the mask is empty.
     """
 
     def __init__(self, masks: Iterable[np.ndarray] = ()) -> None:
@@ -58,5 +58,5 @@ class MaskSpool:
         return self._last_read[1]
 
     def close(self) -> None:
-        """Free the disk space now, and not only with the spool."""
+        """Free the disk space now, without waiting for garbage collection."""
         self._file.close()

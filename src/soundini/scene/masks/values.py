@@ -1,6 +1,6 @@
 """Decide what the values in a user's mask files mean: a soft mask, labels of objects, colours on black, or an alpha channel.
 
-Other programs save masks in all of these ways. The decision is made once for all images of a mask, so they are read alike.
+Other programs save masks in all of these ways. The decision is made once for all images of a mask, so they are read consistently.
 """
 
 from collections.abc import Iterator
@@ -16,27 +16,27 @@ Form = Literal["grey", "index", "integer", "float", "colour"]
 _MAX_TRANSPARENT_ALPHA = 127
 """Highest alpha of a transparent pixel. An alpha channel without such pixels is not in use."""
 _LARGEST_LABEL = 15
-"""Highest label of 8 bits. Compression leaves noise near black up to this level, and no soft mask is that faint."""
-_MAX_COUNTED_LABELS = 31
-"""Longest run of labels without a gap (0, 1, 2, ...). More values are the steps of a soft edge."""
+"""Maximum label in an 8-bit image. Compression leaves noise near black up to this level, and no soft mask is that faint."""
+_MAX_GAPLESS_LABEL = 31
+"""Maximum label if the values are consecutive (0, 1, 2, ...). More values are the steps of a soft edge."""
 _MAX_LABELS = 256
 _WHITE_16_BIT = 65535
 _LARGEST_16_BIT_LABEL = 3900
 """Values up to this would be black in a soft mask, so they are labels."""
 _MAX_16_BIT_LABELS = 24
-"""Larger labels, such as 1000 times a class, are recognised if there are no more of them."""
+"""Larger labels, such as 1000 times a class, are recognised if there are at most this many distinct values."""
 _MAX_FLOAT_WHITE = 1.5
-"""Highest float that counts as white, because scaling a mask takes some values beyond 1."""
+"""Maximum float that is treated as white. Resampling a mask overshoots, so some values exceed 1."""
 _LARGEST_LOGIT = 127
 _MIN_SATURATION = 32
-"""Levels between the largest and the smallest channel of a coloured pixel."""
+"""Minimum difference between the largest and the smallest channel for a pixel to be coloured."""
 _BLACK_LEVEL = 32
 _COLOUR_STEP = 32
 _MAX_LISTED_LABELS = 8
 _NEARLY_WHITE = 0.9
-"""Fraction of white from which a compressed pixel counts as white."""
+"""Minimum fraction of the white level for a compressed pixel to be treated as white."""
 _MAX_DRAWN_COLOURS = 64
-"""Colours at most of an image that was drawn and not compressed with loss."""
+"""Maximum number of colours in an image that was drawn and saved losslessly."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -50,7 +50,7 @@ class Picture:
 
 @dataclass
 class _Statistics:
-    """The values of all images of one form."""
+    """Statistics of the values in all images that have the same ``Form``."""
 
     least: float = 0.0
     largest: float = 0.0
@@ -63,7 +63,7 @@ class _Statistics:
 
     @property
     def are_logits(self) -> bool:
-        """Whether the values are further below 0 than scaling a mask takes them."""
+        """Whether the values go further below 0 than the overshoot from resampling would explain."""
         white = 255 if self.largest > _LARGEST_LOGIT else 1
         return self.least < (1 - _MAX_FLOAT_WHITE) * white
 
@@ -72,10 +72,10 @@ class Meaning:
     """Decides from all images of a mask what their values mean.
 
     Args:
-        name: what messages call the mask.
+        name: the mask's name in messages.
         label: the one label that is edited, or 0 for all.
-        is_correction: whether the mask is one to keep or add. Such a mask cannot be inverted. If it lacks the label, which may
-            be meant for another mask, all of it is used.
+        is_correction: whether the mask subtracts from or adds to a region. It cannot be inverted. If it lacks the label, which
+            may be meant for another mask, all of it is used.
 
     Attributes:
         is_exact: whether grey levels are taken as they are, because soundini wrote them.
@@ -93,7 +93,7 @@ class Meaning:
         self._opaque_shares: list[float] = []
 
     def see(self, image: Picture) -> bool:
-        """Add an image. All images of a mask must be added before the first is read.
+        """Add an image to the statistics. All images of a mask must be added before :meth:`mask` is called.
 
         Returns:
             Whether the image is clearly black and white, or transparent and opaque.
@@ -111,7 +111,7 @@ class Meaning:
             self._has_content |= bool((values != values[0, 0]).any())
         stats = self._stats.setdefault(image.form, _Statistics())
         if image.form == "colour":
-            _see_colours(stats, values)
+            _record_colours(stats, values)
             stats.largest = max(stats.largest, float(values.max()))
             if len(stats.exact_colours) <= _MAX_DRAWN_COLOURS:
                 packed = values.astype(np.int32) @ np.array([65536, 256, 1], np.int32)
@@ -144,7 +144,7 @@ class Meaning:
 
     @property
     def _uses_alpha(self) -> bool:
-        """Return whether the alpha channel is the mask. An all-zero alpha over a real image is ignored."""
+        """Whether the alpha channel is the mask. An all-zero alpha over a real image is ignored."""
         has_transparency = self._least_alpha <= _MAX_TRANSPARENT_ALPHA
         return has_transparency and (self._largest_alpha > 0 or not self._has_content)
 
@@ -197,13 +197,13 @@ class Meaning:
                     "the mask {file} is in colour and has no black; its brightness is taken for the mask",
                     {"file": self._name},
                 )
-            elif form not in ("colour", "index") and self._is_unlike_grey(form):
+            elif form not in ("colour", "index") and self._may_be_labels(form):
                 yield Message(
                     "the mask {file} holds the values {values}; they are taken for shades of grey, {option} picks one",
                     {"file": self._name, "values": named, "option": Option("region.label")},
                 )
 
-    def _is_unlike_grey(self, form: Form) -> bool:
+    def _may_be_labels(self, form: Form) -> bool:
         """Return whether a mask that is read as grey may hold labels: it is faint, or has few values and no white."""
         stats, white = self._stats[form], self._white_of(form)
         if stats.are_logits or stats.largest <= 0 or self._are_labels(form):
@@ -217,18 +217,17 @@ class Meaning:
         if form in ("colour", "index") or not stats.are_integers or not stats.values:
             return False
         count = len(stats.values)
-        counted = stats.values == set(range(count)) and 1 < count <= _MAX_COUNTED_LABELS + 1
+        is_gapless = stats.values == set(range(count)) and 1 < count <= _MAX_GAPLESS_LABEL + 1
         few = count <= _MAX_LABELS
         if form == "grey":
-            return few and (stats.largest <= _LARGEST_LABEL or counted)
+            return few and (stats.largest <= _LARGEST_LABEL or is_gapless)
         if form == "float":
             return few and stats.largest > _MAX_FLOAT_WHITE and stats.largest != 255
         # With more than eight bits, grey goes up to the end of the scale or has many steps.
         few = few and (stats.largest <= _LARGEST_16_BIT_LABEL or count <= _MAX_16_BIT_LABELS)
-        return few and (stats.largest not in (255, _WHITE_16_BIT) or counted)
+        return few and (stats.largest not in (255, _WHITE_16_BIT) or is_gapless)
 
     def _white_of(self, form: Form) -> float:
-        """Return the value that is white."""
         largest = self._stats[form].largest
         if form == "grey":
             return 255
@@ -282,8 +281,8 @@ def _snap(grey: np.ndarray) -> np.ndarray:
     return np.clip((grey - 0.06) / 0.88, 0, 1).astype(np.float32)
 
 
-def _see_colours(stats: _Statistics, rgb: np.ndarray) -> None:
-    """Count the colours of an image that cover more than an edge."""
+def _record_colours(stats: _Statistics, rgb: np.ndarray) -> None:
+    """Record the main colours of an image. Colours that occur only along edges are ignored."""
     largest = rgb.max(-1)
     stats.has_black = stats.has_black or bool((largest < _BLACK_LEVEL).any())
     saturated = largest.astype(np.int16) - rgb.min(-1) >= _MIN_SATURATION
@@ -294,7 +293,7 @@ def _see_colours(stats: _Statistics, rgb: np.ndarray) -> None:
     pixels = rgb[bright] if (bright & ~saturated).sum() > 0.2 * area else rgb[saturated]
     steps, counts = np.unique(pixels // _COLOUR_STEP, axis=0, return_counts=True)
     common = steps[counts >= 0.02 * counts.sum()]
-    # Shades of one colour, as at its edge, are that colour.
+    # Normalise the brightness, so that the darker shades along an edge merge with their colour.
     strong = common.astype(np.float32) / np.maximum(common.max(-1, keepdims=True), 1)
     found = {tuple(int(v) for v in np.rint(shade * 2)) for shade in strong}
     stats.colours |= found

@@ -1,7 +1,7 @@
-"""Find the skateboard on which somebody stands, so that a new ground does not swallow it.
+"""Find the skateboard under a person's feet, so that it is kept when the ground is replaced.
 
-The scene parser takes a pale board for ground, and sees only its wheels. So SAM is asked for a flat object between the feet and
-the wheels, in an enlarged crop: the *close-up*.
+The scene parser mistakes a pale board for ground, and detects only its wheels. So SAM is asked for a flat object between the
+feet and the wheels, in an enlarged crop: the *close-up*.
 """
 
 from collections.abc import Iterator, Mapping
@@ -28,18 +28,18 @@ if TYPE_CHECKING:
 
 _SEARCHED_FRAMES = 5
 _WIDTH, _HEIGHT = 384, 256
-"""Of the close-up, in pixels."""
+"""Size of the close-up, in pixels."""
 _MIN_RIDER_HEIGHT = 0.15
-"""Fraction of the frame's height."""
+"""Minimum height of the rider, as a fraction of the frame's height."""
 _MAX_ASPECT = 0.45
-"""Height of a board's box, relative to its length."""
+"""Maximum ratio of height to length of a board's bounding box."""
 _MIN_QUALITY = 0.7
 _MIN_MEDIAN_LOGIT = 2.5
 
 # These are in heights of the rider.
-_SHOWN_WIDTH = 1.5  # of what the close-up shows
-_MAX_WHEEL_SIZE = 0.28  # of a pair of wheels
-_WHEEL_DEPTH_RANGE = (-0.12, 0.33)  # of their lower end, below the soles
+_SHOWN_WIDTH = 1.5  # width of the area in the close-up
+_MAX_WHEEL_SIZE = 0.28  # longer side of a pair of wheels
+_WHEEL_DEPTH_RANGE = (-0.12, 0.33)  # distance from the soles down to the bottom of the wheels
 _MIN_LENGTH = 0.35
 _MAX_THICKNESS = 0.13
 
@@ -47,16 +47,16 @@ _MAX_THICKNESS = 0.13
 def board_of(
     reader: FootageReader, shot: ShotFootage, mattes: MatteSource, network: ObjectNetwork
 ) -> list[Prompt]:
-    """Return prompts for the board in a shot, if there is one. The answer is kept in the store."""
+    """Return prompts for the board in a shot, if there is one. The result is cached on disk."""
     footage = reader.read(READ_SIDE)
     rows = footage.rows_of(shot)
     key = "board", METHOD_VERSION, footage.frames[rows.start], len(rows), type(mattes).__name__
     stored = footage.video and StoredClip(footage.video, network.fingerprint)
     if stored and (found := stored.load(key)):
         return [Prompt(*each) for each in found[1]]
-    wanted = spread_evenly(range(len(rows)), _SEARCHED_FRAMES)
+    searched = spread_evenly(range(len(rows)), _SEARCHED_FRAMES)
     scenes = enumerate(reader.scenes(READ_SIDE, rows))
-    images = {n: shot.stage(n).inside(image) for n, image in scenes if n in wanted}
+    images = {n: shot.stage(n).inside(image) for n, image in scenes if n in searched}
     prompts = [each.out_of(shot.edges) for each in find_board(images, mattes.parts, network)]
     if stored:
         stored.save(key, {}, [*map(astuple, prompts)])
@@ -66,7 +66,7 @@ def board_of(
 def find_board(
     images: Mapping[int, np.ndarray], parse: Parse, network: ObjectNetwork
 ) -> list[Prompt]:
-    """Return prompts for a board in the frame that shows most of it, or none."""
+    """Return SAM prompts for a board, in the frame that shows it best. The list is empty if there is no board."""
     best: tuple[float, list[Prompt]] = 0, []
     for frame, image in images.items():
         for window, sole in _around_feet(image, parse):
@@ -100,7 +100,7 @@ def _around_feet(image: np.ndarray, parse: Parse) -> Iterator[tuple[Box, Box]]:
 
 
 def _wheels(solid: np.ndarray, sole: Box) -> list[Box]:
-    """Return the specks on the ground that lie about as low as a sole."""
+    """Return the boxes of the small objects on the ground that lie at about the height of the soles."""
     rider = _WIDTH / _SHOWN_WIDTH
     return [
         box
@@ -128,10 +128,10 @@ def _propose_boards(
         for board in pieces(logits > 0)[:1]:
             deck = bounds(board) or box
             is_flat = _MIN_LENGTH * rider < deck.width and deck.height < _MAX_ASPECT * deck.width
-            # The edge of a step runs out of the view.
+            # Reject the edge of a stair, which extends beyond the close-up.
             is_ridden = 0 < deck.x < sole.right and sole.x < deck.right < _WIDTH
             has_wheel = any(crop(board, each).mean() > 0.3 for each in wheels)
-            # A patch of ground is thick, or has no outline of its own.
+            # Reject patches of ground, which are thick or have no distinct outline.
             is_thin = board.sum() < _MAX_THICKNESS * rider * deck.width
             is_clear = found.quality > _MIN_QUALITY and np.median(logits[board]) > _MIN_MEDIAN_LOGIT
             if is_clear and is_thin and is_flat and is_ridden and has_wheel:

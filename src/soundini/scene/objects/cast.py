@@ -1,7 +1,7 @@
-"""Choose the *cast* of a shot: what stays when a world replaces the whole scene.
+"""Choose the *cast* of a shot: the objects that are kept when an effect replaces the whole scene.
 
 The cast is the main figures (people, animals and vehicles) with what they hold or ride, or the things on a table. Its *lead* is
-the most prominent figure. The scene parser says where to look, and SAM outlines each object there. SAM is prompted with boxes,
+the most prominent figure. The scene parser proposes areas, and SAM segments each object in them. SAM is prompted with boxes,
 because at a point it would find a shirt or a wheel, and many points together confuse it.
 """
 
@@ -31,49 +31,49 @@ MAX_OBJECTS = 6
 _WORK_SIDE = 320
 """Longer side in pixels at which objects are chosen."""
 _MIN_AREA = 0.0006
-"""Fraction of the frame."""
+"""Minimum area of an object, as a fraction of the frame."""
 _MIN_INSIDE_SHARE = 0.6
-"""Share of a mask that lies where it was looked for."""
+"""Minimum fraction of a mask that must lie inside the searched area."""
 _MIN_LEAD_QUALITY = 0.55
 _MIN_QUALITY = 0.78
-"""Quality that SAM must expect of any mask but the lead's."""
+"""Minimum quality, as predicted by SAM, of any mask but the lead's."""
 _TOUCH_DISTANCE = 0.04
-"""Fraction of a figure's longer side."""
+"""Maximum gap between touching objects, as a fraction of the figure's longer side."""
 
 # Speeds are relative to the background, in longer sides of the frame.
 _MOVING_SPEED = 0.004
-_FAST_SPEED = 0.012  # a pixel with this speed counts twice
+_FAST_SPEED = 0.012  # a pixel at this speed gets twice the weight
 _NOISE_LEVELS = 6
-"""A pixel has moved if its flow explains its colour better than the camera's motion does, by so many grey levels."""
+"""A pixel has moved if its flow explains its colour better than the camera's motion does, by this many grey levels."""
 _MIN_MOVED_SHARE = 0.4
 
 _MINOR_WEIGHT = 0.12
-"""A figure with less of the lead's weight is no companion."""
+"""Minimum weight of a companion, relative to the lead's."""
 _MIN_WEIGHT_IN_CROWD = 0.5
 _MAX_COMPANION_DISTANCE = 0.3
-"""How much higher in the frame a companion may stand, in heights of the lead."""
+"""Maximum distance of a companion's feet above the lead's feet, in heights of the lead."""
 _CROWD_SHARE = 0.3
-"""Figures are a crowd if more of their area lies outside the largest few."""
+"""The figures are a crowd if more than this fraction of their area lies outside the largest few."""
 _MAX_GROUP_SIZE = 3
-"""More people hide each other, and lose their heads."""
+"""Larger groups are treated as a crowd, because people hide each other and their masks lose heads."""
 _MIN_PARTNER_SHARE = 0.25
-"""A mask holds two figures if the parser sees so much of it as a person, and so much as an animal."""
+"""A mask holds two figures if the parser labels at least this fraction of it as person, and this fraction as animal."""
 _MAX_TABLE_RISE = 0.45
 """How far a table may reach above the lower end of the person behind it, in heights of that person."""
 
 _MIN_HELD_WEIGHT = 0.02
-"""Relative to the figure that holds the thing."""
+"""Minimum weight of a held thing, relative to the figure that holds it."""
 _ALIKE_DISTANCE = 14.0
 """Distance in CIELAB within which colours are alike."""
 _MAX_ALIKE_SHARE = 0.02
-"""Share of the background that may have the colour of a held thing."""
+"""Maximum fraction of the background that may have the colour of a held thing."""
 _MAX_ALIKE_SHARE_IF_ENCLOSED = 0.1
 _ENCLOSED_SHARE = 0.75
-"""Share of an enclosed thing's outline that borders on its figure."""
+"""A thing is enclosed if more than this fraction of its outline borders on its figure."""
 _MIN_DROPPED_AREA = 0.06
-"""Area of an object that has dropped out of a followed figure, relative to the figure. A gap between limbs is smaller."""
+"""Minimum area of an object that a tracked figure's mask has lost, relative to the figure. Gaps between limbs are smaller."""
 _MIN_DROPPED_PROBABILITY = 0.3
-"""Probability with which the parser must call such an object a figure."""
+"""Minimum figure probability that the parser must give such an object."""
 
 # The area and the thickness of a limb are relative to its figure's.
 _MAX_LIMB_AREA = 0.25
@@ -86,9 +86,9 @@ class _Segment:
     """One mask from SAM, ``bool [h, w]``.
 
     Args:
-        quality: what SAM expects of the mask, in [0, 1].
-        kind: the class that the parser sees most in the mask.
-        weight: its area, in which central and moving pixels count more. A low quality reduces the weight.
+        quality: SAM's predicted quality of the mask, in [0, 1].
+        kind: the parser's dominant class in the mask.
+        weight: its area, with central and moving pixels weighted higher. A low quality reduces the weight.
     """
 
     mask: np.ndarray
@@ -106,7 +106,7 @@ class _Segment:
 
     @cached_property
     def with_rim(self) -> np.ndarray:
-        """The mask as wide as the parser may draw it."""
+        """The mask, dilated to cover the parser's wider outline."""
         return _dilate(self.mask, round(_TOUCH_DISTANCE / 3 * max(self.box.width, self.box.height)))
 
     def touches(self, other: _Segment) -> bool:
@@ -127,11 +127,11 @@ class _Segment:
 
 
 class Role(NamedTuple):
-    """The prompts of one member of a cast.
+    """The SAM prompts for one member of a cast.
 
     Args:
-        objects: of a figure, and then of what it holds or rides.
-        table: of the furniture that hides the figure's lower half. Without it, the figure would end in the air.
+        objects: the prompts for a figure, followed by those for each object that it holds or rides.
+        table: the prompts for the furniture that hides the figure's lower half. Without it, the figure would float.
     """
 
     objects: list[list[Prompt]]
@@ -161,7 +161,7 @@ def choose_cast(views: Iterable[View], *, is_tabletop: bool) -> list[Role]:
         things = islice(view.segments_in((view.share("other") > 0.5) & ~taken), MAX_OBJECTS)
         things = [each for each in things if each.quality > _MIN_QUALITY]
         members += [[each] for each in things if each.weight > _MINOR_WEIGHT * things[0].weight]
-    table = view.table_before(members[0][0], is_tabletop=is_tabletop) if members else None
+    table = view.table_in_front_of(members[0][0], is_tabletop=is_tabletop) if members else None
     if table:  # all else stands on it or behind it
         lead, *others = (each for group in members for each in group)
         members = [[lead, *(x for x in others if x.box.y < table.box.y + 3)]]
@@ -187,17 +187,17 @@ class View:
         self._shape = here.shape[0], here.shape[1]
         self.share = cache(lambda *names: share_of(names, parts, self._shape))
         self._speeds, self._is_displaced = _own_motion(here, there, self.share(*FOREGROUND) < 0.5)
-        self._interest = (1 + (self._speeds / _FAST_SPEED).clip(max=2)) * centrality(self._shape)
-        self._asked: dict[Box, _Segment] = {}
+        self._saliency = (1 + (self._speeds / _FAST_SPEED).clip(max=2)) * centrality(self._shape)
+        self._segments_by_box: dict[Box, _Segment] = {}
         self._figures: list[_Segment] = []
 
     def segments_in(
         self, area: np.ndarray, allowed: np.ndarray | None = None
     ) -> Iterator[_Segment]:
-        """Yield the objects of an area by falling weight. Each lies mostly in the area, or in ``allowed``."""
-        left, allowed = area.copy(), area.copy() if allowed is None else allowed.copy()
+        """Yield the objects of an area by descending weight. Each lies mostly in the area, or in ``allowed``."""
+        remaining, allowed = area.copy(), area.copy() if allowed is None else allowed.copy()
         while True:
-            found = [self._in_box(box) for box in self._boxes(left)]
+            found = [self._in_box(box) for box in self._boxes(remaining)]
             padded = [roi_box(x.box, self._shape, pad=0.03, min_size=1) for x in found]
             found += map(self._in_box, padded)
             found = [x for x in found if x.mask.mean() > _MIN_AREA]
@@ -206,10 +206,10 @@ class View:
                 return
             yield (best := max(found, key=lambda each: each.weight))
             allowed &= ~best.mask
-            left &= ~_dilate(best.mask, 2)
+            remaining &= ~_dilate(best.mask, 2)
 
     def figures_in(self, area: np.ndarray) -> Iterator[_Segment]:
-        """Yield the objects of an area, and split a person from an animal. Followed as one, either is lost when they part."""
+        """Yield the objects of an area, and split a person from an animal. Tracked as one, either is lost when they part."""
         taken = np.zeros_like(area)
         for segment in self.segments_in(area):
             if taken[segment.mask].mean() < _MIN_INSIDE_SHARE:
@@ -221,9 +221,9 @@ class View:
     def held_by(
         self, member: list[_Segment], taken: np.ndarray, *, without: tuple[str, ...]
     ) -> list[_Segment]:
-        """Find what a member holds: what moves along beside it, and what lies in its arms. Ignore the parts ``without``.
+        """Find the objects that a member holds: those moving beside it, and those in its arms. Ignore the classes in ``without``.
 
-        The parser and the flow both take a gap between two limbs for the figure, so only colour tells a held thing from a gap.
+        The parser and the flow both merge a gap between limbs into the figure, so only colour separates a held thing from a gap.
         """
         free = ~taken & (self.share("sky", "ground", "water", "plants", *without) < 0.6)
         near = _dilate(np.any([each.around for each in member], 0), 7) & ~_dilate(taken, 2)
@@ -236,36 +236,36 @@ class View:
         return [x for x in found if x.quality > _MIN_QUALITY and any(y.touches(x) for y in member)]
 
     def dropped_from(self, lead: np.ndarray, cast: np.ndarray) -> list[list[Prompt]]:
-        """Return prompts for large objects that the parser sees in a followed figure, such as a toy on a lap or a bicycle.
+        """Return prompts for large objects that a tracked figure's mask has lost, such as a toy on a lap or a bicycle.
 
         SAM may include such an object in the figure's mask at first, and drop it later. The search covers the convex hull
-        of the followed mask and of the first one. A crowd is not searched, since that would find bystanders.
+        of the tracked mask and the initial mask. A crowd is not searched, since that would find bystanders.
 
         Args:
-            lead, cast: the logits of that figure, and of all that is followed.
+            lead, cast: the logits of that figure, and of all tracked objects together.
         """
         figure, taken = (shrink(each, self._shape[::-1]) > 0 for each in (lead, cast))
         if not figure.any():
             return []
-        least = _MIN_DROPPED_AREA * figure.sum()
-        seen = self.share(*FOREGROUND) > _MIN_DROPPED_PROBABILITY
+        min_area = _MIN_DROPPED_AREA * figure.sum()
+        parsed = self.share(*FOREGROUND) > _MIN_DROPPED_PROBABILITY
         shown = [x.mask for x in self._figures if x.mask[figure].mean() > 0.5]
-        hull, left = _hull_of(np.any([figure, *shown], 0)), seen & ~_dilate(taken, 2)
+        hull, remaining = _hull_of(np.any([figure, *shown], 0)), parsed & ~_dilate(taken, 2)
         is_figure = self.share(*FOREGROUND) > 0.5
-        is_crowd = (left & ~hull & is_figure).sum() > _CROWD_SHARE * is_figure.sum()
-        if is_crowd or not pieces(left & hull, pixels=round(least)):
+        is_crowd = (remaining & ~hull & is_figure).sum() > _CROWD_SHARE * is_figure.sum()
+        if is_crowd or not pieces(remaining & hull, pixels=round(min_area)):
             return []
         return [
             segment.prompts(self.frame)
-            for segment in islice(self.segments_in(left & hull, seen), 2)
-            if segment.quality > _MIN_QUALITY and (segment.mask & ~taken).sum() > least
+            for segment in islice(self.segments_in(remaining & hull, parsed), 2)
+            if segment.quality > _MIN_QUALITY and (segment.mask & ~taken).sum() > min_area
             if segment.lies_within(hull)
         ]
 
     def with_limbs(self, around: Prompt) -> list[Prompt]:
         """Return prompts for the figure in a box together with the thin parts that SAM drops, such as an arm or a racket.
 
-        The parser sees such parts in a close-up, but also bits of scenery. So each part has to move, and to be one object to SAM.
+        The parser sees such parts in a close-up, but also bits of scenery. So each part has to move, and be one object to SAM.
         If there is no such part, the result is empty.
         """
         body = self._in_box(around.box(self._shape))
@@ -276,8 +276,8 @@ class View:
         points = (each.prompts(self.frame)[1] for each in (body, *limbs))
         return [figure.prompts(self.frame)[0], *points]
 
-    def table_before(self, figure: _Segment, *, is_tabletop: bool) -> _Segment | None:
-        """Find the furniture behind which a person ends. Unlike a floor, it does not reach far above that end."""
+    def table_in_front_of(self, figure: _Segment, *, is_tabletop: bool) -> _Segment | None:
+        """Find the furniture that hides a person's lower half. Unlike a floor, it ends near the bottom of the visible body."""
         box, (height, width) = figure.box, self._shape
         end = figure.mask[box.bottom - max(2, box.height // 8) : box.bottom].any(0)
         row = box.bottom + max(3, height // 25)
@@ -302,37 +302,37 @@ class View:
         return max(found, key=lambda each: each.mask.sum(), default=None)
 
     def _partners_in(self, segment: _Segment) -> list[_Segment]:
-        """Ask for the person and for the animal that one mask holds. Return nothing unless both are found."""
+        """Split a mask that holds both a person and an animal by prompting SAM for each. Return nothing unless both are found."""
         found = []
         for kind in ("person", "animal"):
-            seen = self.share(kind) > 0.5
-            if seen[segment.mask].mean() < _MIN_PARTNER_SHARE:
+            area = self.share(kind) > 0.5
+            if area[segment.mask].mean() < _MIN_PARTNER_SHARE:
                 return []
-            group = [each for each in pieces(seen) if (each & segment.around).any()]
+            group = [each for each in pieces(area) if (each & segment.around).any()]
             found.append(partner := self._in_box(box_of(np.any(group, 0))))
-            if seen[partner.mask].mean() < _MIN_INSIDE_SHARE or partner.quality < _MIN_LEAD_QUALITY:
+            if area[partner.mask].mean() < _MIN_INSIDE_SHARE or partner.quality < _MIN_LEAD_QUALITY:
                 return []
         return found
 
     def _protrusions(self, body: _Segment) -> Iterator[np.ndarray]:
-        """Yield what the parser sees sticking out of a figure, if it is thin and moves."""
+        """Yield the thin, moving areas outside SAM's mask of a figure that the parser labels as figure."""
         outside = (self.share(*FOREGROUND) > 0.5) & ~body.with_rim
-        for seen in pieces(outside, pixels=round(_MIN_AREA * outside.size))[:MAX_OBJECTS]:
-            attached = _dilate(body.with_rim, 1)[seen & _dilate(~seen, 1)].mean()
-            sticks_out = attached < _MAX_LIMB_CONTACT and body.around[seen].any()
-            thickness = distance_to_edge(seen).max()
+        for parsed in pieces(outside, pixels=round(_MIN_AREA * outside.size))[:MAX_OBJECTS]:
+            attached = _dilate(body.with_rim, 1)[parsed & _dilate(~parsed, 1)].mean()
+            sticks_out = attached < _MAX_LIMB_CONTACT and body.around[parsed].any()
+            thickness = distance_to_edge(parsed).max()
             is_thin = thickness < _MAX_LIMB_THICKNESS * distance_to_edge(body.mask).max()
-            is_small = seen.sum() < _MAX_LIMB_AREA * body.mask.sum()
-            if sticks_out and is_thin and is_small and self._speeds[seen].mean() > _MOVING_SPEED:
-                yield seen
+            is_small = parsed.sum() < _MAX_LIMB_AREA * body.mask.sum()
+            if sticks_out and is_thin and is_small and self._speeds[parsed].mean() > _MOVING_SPEED:
+                yield parsed
 
-    def _limb_at(self, seen: np.ndarray, body: _Segment) -> _Segment | None:
+    def _limb_at(self, parsed: np.ndarray, body: _Segment) -> _Segment | None:
         """Ask SAM for a protrusion: as an object of its own, or else as a part of its figure."""
         is_scenery = ~body.with_rim & (self.share(*FOREGROUND) < 0.5)
-        for box in (box_of(seen), box_of(seen).union(body.box)):
+        for box in (box_of(parsed), box_of(parsed).union(body.box)):
             found = self._in_box(roi_box(box, self._shape, pad=0.05, min_size=1))
-            limb, stray = found.mask & _dilate(seen, 2), found.mask & is_scenery
-            if found.quality > _MIN_QUALITY and limb.sum() > max(seen.sum() / 2, 2 * stray.sum()):
+            limb, stray = found.mask & _dilate(parsed, 2), found.mask & is_scenery
+            if found.quality > _MIN_QUALITY and limb.sum() > max(parsed.sum() / 2, 2 * stray.sum()):
                 segment = replace(found, mask=limb)
                 # A letter of a sign passes these tests, but then SAM would follow the whole sign.
                 return segment if self._object_at(segment)[is_scenery].sum() < limb.sum() else None
@@ -352,7 +352,7 @@ class View:
         return bool(is_faster and self._is_displaced[segment.mask].mean() > _MIN_MOVED_SHARE)
 
     def _stands_out(self, segment: _Segment, figures: np.ndarray) -> bool:
-        """Return whether hardly any of the nearby background has a segment's colour. An enclosed one would leave a hole."""
+        """Return whether a segment's colour is rare in the nearby background. The test is looser if it would leave a hole."""
         outline = _dilate(segment.mask, 3) & ~_dilate(segment.mask, 1)
         is_enclosed = figures[outline].mean() > _ENCLOSED_SHARE
         around = _dilate(segment.mask, _WORK_SIDE // 6) & ~_dilate(segment.mask, 2)
@@ -364,13 +364,13 @@ class View:
     def _boxes(self, area: np.ndarray) -> Iterator[Box]:
         """Yield boxes that may hold one object: around the pieces of an area, and around what moves in them."""
         speeds = cv2.blur(self._speeds, (5, 5))
-        for least in (-1, _MOVING_SPEED, _FAST_SPEED):
-            mask = (area & (speeds > least)).view(np.uint8)
+        for min_speed in (-1, _MOVING_SPEED, _FAST_SPEED):
+            mask = (area & (speeds > min_speed)).view(np.uint8)
             found = pieces(mask, pixels=round(_MIN_AREA * area.size))
-            yield from map(box_of, sorted(found, key=lambda x: -self._interest[x].sum())[:2])
-        # In a crowd, a loose box around a shirt holds its wearer.
+            yield from map(box_of, sorted(found, key=lambda x: -self._saliency[x].sum())[:2])
+        # In a crowd, a point may select only a shirt, but a loose box around the shirt selects its wearer.
         if (depths := distance_to_edge(area)).max() > 2:
-            row, column = divmod(int((np.sqrt(depths) * self._interest).argmax()), area.shape[1])
+            row, column = divmod(int((np.sqrt(depths) * self._saliency).argmax()), area.shape[1])
             yield from self._boxes_at(column, row)
 
     def _boxes_at(self, column: int, row: int) -> Iterator[Box]:
@@ -381,13 +381,13 @@ class View:
             yield from (roi_box(box, self._shape, pad=pad, min_size=1) for pad in (0, 0.3))
 
     def _in_box(self, box: Box) -> _Segment:
-        if box not in self._asked:
+        if box not in self._segments_by_box:
             (found,) = self._sam.propose(self._encoded, box_corners(box, full_box(self._shape)))
             mask = stretch(found.logits, self._shape) > 0
             kind = max((*FOREGROUND, "other"), key=lambda name: self.share(name)[mask].sum())
-            weight = float(self._interest[mask].sum()) * found.quality**3
-            self._asked[box] = _Segment(mask, found.quality, kind, weight)
-        return self._asked[box]
+            weight = float(self._saliency[mask].sum()) * found.quality**3
+            self._segments_by_box[box] = _Segment(mask, found.quality, kind, weight)
+        return self._segments_by_box[box]
 
 
 def _own_motion(
@@ -411,7 +411,7 @@ def _own_motion(
 
 
 def _are_crowd(figures: list[_Segment], is_figure: np.ndarray, *, is_tabletop: bool) -> bool:
-    """Detect a crowd by the area of figures beyond the given ones, or by their number. On a table, cups pass for people."""
+    """Detect a crowd by the leftover figure area, or by the number of people. On a table, cups may be mistaken for people."""
     left_over = (is_figure & ~_union(figures, is_figure)).sum()
     people = sum(
         x.kind == "person" and x.weight > _MINOR_WEIGHT * figures[0].weight for x in figures
@@ -421,7 +421,7 @@ def _are_crowd(figures: list[_Segment], is_figure: np.ndarray, *, is_tabletop: b
 
 
 def _main_members(figures: list[_Segment], *, is_crowd: bool) -> list[list[_Segment]]:
-    """Join riders and mounts, and keep the lead and those who are about as near and as prominent."""
+    """Group riders with their mounts, and keep the lead and the figures that are about as near and as prominent."""
     members: list[list[_Segment]] = []
     for figure in figures:
         if group := next((x for x in members if figure.rides(x[0]) or x[0].rides(figure)), None):
@@ -431,18 +431,18 @@ def _main_members(figures: list[_Segment], *, is_crowd: bool) -> list[list[_Segm
     if not members:
         return []
     boxes = [box_of(_union(each, each[0].mask)) for each in members]
-    least = _MIN_WEIGHT_IN_CROWD if is_crowd else _MINOR_WEIGHT
+    min_weight = _MIN_WEIGHT_IN_CROWD if is_crowd else _MINOR_WEIGHT
     behind = boxes[0].bottom - _MAX_COMPANION_DISTANCE * boxes[0].height
     return [
         member
         for member, box in zip(members, boxes, strict=True)
         if member is members[0] or (member[0].quality > _MIN_QUALITY and box.bottom > behind)
-        if member[0].weight > least * members[0][0].weight
+        if member[0].weight > min_weight * members[0][0].weight
     ]
 
 
-def _union(some: Sequence[_Segment], like: np.ndarray) -> np.ndarray:
-    return np.any([np.zeros_like(like), *(each.mask for each in some)], 0)
+def _union(segments: Sequence[_Segment], like: np.ndarray) -> np.ndarray:
+    return np.any([np.zeros_like(like), *(each.mask for each in segments)], 0)
 
 
 def _hull_of(mask: np.ndarray) -> np.ndarray:

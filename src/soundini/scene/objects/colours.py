@@ -30,7 +30,7 @@ from soundini.scene.parts import FOREGROUND, PARTS
 _WORK_SIDE = 320
 """Longer side in pixels of the image in which an object is searched for."""
 _WINDOW_SIDE = 200
-"""The same for the window in which it is found again."""
+"""Longer side in pixels of the search window while an object is tracked."""
 _ROUNDS = 3
 _BINS = 16
 """Bins of a colour histogram, on each of three axes."""
@@ -44,25 +44,25 @@ _EPSILON = 1e-5
 _LIGHTNESS_WEIGHT = 0.4
 """Weight of lightness in a difference of colours. Shading changes the lightness within one object."""
 _TOLERANCES = 6 * 1.2 ** np.arange(12)
-"""Distances in CIELAB from the clicked colour, which are tried as the limit of a patch."""
+"""Candidate thresholds for growing a patch, as distances in CIELAB from the clicked colour."""
 _STEADY_GROWTH = 1.15
 """A patch stands out if it grows by no more than this factor over ``_STEADY_STEPS`` tolerances."""
 _STEADY_STEPS = 2
 _PATCH_AREA_RANGE = (0.002, 0.12)
-"""Fractions of the frame."""
+"""Minimum and maximum area of a patch, as fractions of the frame."""
 _MAX_PATCH_SHARE = 0.6
-"""A patch that covers more of its object is the object itself."""
+"""A patch that covers more than this fraction of its object is treated as the object itself."""
 _MIN_SOLIDITY = 0.75
-"""Share of its convex hull that a patch fills."""
+"""Minimum fraction of its convex hull that a patch must fill."""
 
 _GUESS_WEIGHT = 0.25
-"""Weight of the logits that the flow has carried."""
+"""Weight of the logits that were warped from an earlier frame along the optical flow."""
 _DISTANCE_PENALTY = 0.7
-"""Subtracted from a logit for each pixel of distance from the carried mask, so that it does not spread to neighbours."""
+"""Subtracted from a logit for each pixel of distance from the warped mask, so that the mask does not spread to neighbours."""
 _MISSED_PROBABILITY = 0.15
 """Probability that a pixel in a box belongs to its figure although the parser does not see it."""
 _MIN_LIKENESS = 0.6
-"""Bhattacharyya coefficient of two histograms of one object."""
+"""Minimum Bhattacharyya coefficient for two histograms to belong to the same object."""
 
 
 class ObjectPicker:
@@ -86,12 +86,12 @@ class ObjectPicker:
         distance = np.linalg.norm(self._colours - np.median(clicked, (0, 1)), axis=-1)
         found = [_fill_holes(connected(_opened(distance < t), pixel)) for t in _TOLERANCES]
         areas = np.array([piece.mean() for piece in found])
-        least, most = _PATCH_AREA_RANGE
-        if (parsed := float((self.at(x, y) > 0).mean())) >= least:  # a speck is no object
-            most = min(most, _MAX_PATCH_SHARE * parsed)
+        min_area, max_area = _PATCH_AREA_RANGE
+        if (parsed := float((self.at(x, y) > 0).mean())) >= min_area:  # a speck is no object
+            max_area = min(max_area, _MAX_PATCH_SHARE * parsed)
         for number in range(_STEADY_STEPS, len(found)):
             is_steady = areas[number] <= _STEADY_GROWTH * areas[number - _STEADY_STEPS]
-            if is_steady and least <= areas[number] <= most and _is_solid(found[number]):
+            if is_steady and min_area <= areas[number] <= max_area and _is_solid(found[number]):
                 widest = np.searchsorted(areas, _STEADY_GROWTH * areas[number], "right") - 1
                 return found[widest].astype(np.uint8) * 255
         return np.zeros(distance.shape, np.uint8)
@@ -99,7 +99,7 @@ class ObjectPicker:
     def at(self, x: float, y: float) -> np.ndarray:
         """Return the mask of the object at a point, given in fractions of the frame: ``uint8 [h, w]``, 255 inside.
 
-        The parser says roughly where the object is. Comparing its colours with those around it then moves the edge.
+        The parser gives a coarse mask. Its edge is then refined by comparing the colours inside and around it.
         """
         pixel = self._pixel(x, y)
         name = self.part_at(x, y)
@@ -120,13 +120,13 @@ class ObjectPicker:
 
 
 class ColourSeeker:
-    """Finds an object in single frames. A memory is the share of figures in the object, followed by its histogram."""
+    """Finds an object in single frames. A *memory* is one vector: the object's fraction of figure pixels, then its histogram."""
 
     def __init__(self, parse: Parse) -> None:
         self._parse = parse
 
     def pick(self, image: np.ndarray, prompts: Sequence[Prompt]) -> Sighting:
-        """Find the object that the prompts of one frame name."""
+        """Find the object that the prompts of one frame select."""
         return self._apply_prompts(image, nowhere(image.shape), prompts)
 
     def find(
@@ -165,7 +165,7 @@ class ColourSeeker:
     def _apply_prompts(
         self, image: np.ndarray, logits: np.ndarray, prompts: Sequence[Prompt]
     ) -> Sighting:
-        """Add what prompts name to an object, or take it away."""
+        """Add the areas that prompts select to an object's logits, or subtract them."""
         parsed = ObjectPicker(image, self._parse)
         figures = share_of(FOREGROUND, self._parse(image), image.shape)
         for prompt in sorted(prompts, key=lambda prompt: not prompt.adds):
@@ -174,11 +174,11 @@ class ColourSeeker:
                 continue
             part = parsed.part_at(prompt.x, prompt.y)
             mask = parsed.smaller_at(prompt.x, prompt.y)
-            is_whole = part in FOREGROUND and (prompt.adds or not mask.any())
-            if is_whole or (part not in SCENERY and not mask.any()):
+            is_whole_figure = part in FOREGROUND and (prompt.adds or not mask.any())
+            if is_whole_figure or (part not in SCENERY and not mask.any()):
                 mask = np.maximum(mask, parsed.at(prompt.x, prompt.y))
-            named = stretch(_logits_of(mask > 0), image.shape)
-            logits = np.maximum(logits, named) if prompt.adds else np.minimum(logits, -named)
+            selected = stretch(_logits_of(mask > 0), image.shape)
+            logits = np.maximum(logits, selected) if prompt.adds else np.minimum(logits, -selected)
         inside = logits > 0
         if not 0 < inside.mean() < MAX_OBJECT_AREA:
             return Sighting(nowhere(image.shape))
@@ -215,7 +215,7 @@ def _logit(probability: np.ndarray) -> np.ndarray:
 
 
 def _bins(image: np.ndarray) -> np.ndarray:
-    """Return the bin of each pixel's colour."""
+    """Return the histogram bin of each pixel's colour."""
     lab = cv2.cvtColor(image, cv2.COLOR_RGB2LAB).astype(np.intp)
     # most colours are near grey, so the bins of the two colour axes are half as wide
     around_grey = np.clip((lab[..., 1:] - 64) // 8, 0, _BINS - 1)

@@ -1,7 +1,7 @@
-"""Give the main figures of each shot exact mattes from SAM, in the place of the scene parser's rough ones.
+"""Replace the scene parser's coarse mattes of each shot's main figures by exact mattes, which SAM tracks (*follows*).
 
-A *figure* is a person, an animal or a vehicle. A *thing* is anything else that stands on the ground, such as a trunk. ``parts``
-are the parser's probabilities, ``[10, h, w]``. The mattes of objects that a user marks are made in ``masks/objects.py``.
+A *figure* is a person, an animal or a vehicle. A *thing* is anything else that stands on the ground, such as a tree trunk.
+``parts`` are the parser's class probabilities, ``[10, h, w]``. For objects that a user marks, see ``masks/objects.py``.
 """
 
 from collections import deque
@@ -42,28 +42,28 @@ from soundini.scene.parts import FOREGROUND, IS_FIGURE, PARTS, total_share, with
 from soundini.scene.shot import ShotFootage
 
 SURVEY_SECONDS = 0.35
-"""Usual processor time in which the main figures and the ground are followed through a frame."""
+"""Typical CPU time per frame for tracking the main figures and the ground."""
 SEARCHED_FRAMES = 5
-"""Frames of a shot in which its subjects are looked for."""
+"""Number of frames per shot that are searched for subjects."""
 
 _MAX_FIGURES = 3
 _MAX_THINGS = 2
 _LONG_SHOT_FRAMES = 48
 """In a longer shot, figures get their prompts in an early frame, so that sampling can begin sooner."""
 _BOARD_HEIGHT = 0.05
-"""Frame heights by which a figure on a board counts as being in the air. Otherwise water would cover the board."""
+"""A figure on a skateboard is treated as this many frame heights above the ground. Otherwise water would cover the board."""
 _GAP_KERNEL = np.ones((25, 25), np.uint8)
-"""An area within an exact figure is a gap if this does not fit in, in pixels of the parser's output."""
+"""A hole in an exact figure is a gap if this kernel does not fit in it. In pixels of the parser's output."""
 _RIM_KERNEL = np.ones((3, 3), np.uint8)
-"""What the parser sees around an exact figure is only a rim if this does not fit in."""
+"""Parser foreground around an exact figure is removed as a rim where this kernel does not fit in it."""
 _FRAGMENT_AREA_RAMP = (0.25, 0.15)
-"""A piece beside the subject of a portrait stays above the first area, relative to the subject, and goes below the second."""
+"""A piece beside a portrait's subject is kept above the first area and removed below the second, relative to the subject."""
 _FRAGMENT_PERSON_RAMP = (0.93, 0.89)
 """The same for the parser's mean probability that the piece belongs to a person. SAM leaves out what somebody holds."""
 _MIN_FIGURE_SHARE = 0.3
-"""Share of an exact matte in which the parser must see figures."""
+"""Minimum fraction of an exact matte that the parser must label as figure."""
 _MIN_MAIN_KIND_SHARE = 0.7
-"""Share of those figures that must be of one kind."""
+"""Minimum fraction of that area that must have a single class: person, animal or vehicle."""
 
 
 def subjects_of(shot: ShotFootage, mattes: MatteSource) -> list[Prompt]:
@@ -82,7 +82,7 @@ def figures_of(shot: ShotFootage, mattes: MatteSource) -> list[list[Prompt]]:
 def things_of(shot: ShotFootage, mattes: MatteSource) -> list[list[Prompt]]:
     """Return prompts for each of the largest things that stand on the ground of a shot.
 
-    The prompts lie in its middle frame, because a pan soon leaves behind what it shows first. This delays the first window.
+    The prompts lie in the middle frame, since a pan soon loses what the first frame shows. This delays the start of sampling.
     """
     images = [*shot.sample_images(SEARCHED_FRAMES).items()]
     frame, image = images[len(images) // 2]
@@ -93,11 +93,11 @@ def things_of(shot: ShotFootage, mattes: MatteSource) -> list[list[Prompt]]:
 def follow_figures(
     reader: FootageReader, device: str, *, with_things: bool = False, with_boards: bool = False
 ) -> None:
-    """Give the footage of a reader exact mattes of its main figures, if SAM is installed. They are found on demand.
+    """Add exact mattes of the main figures to a reader's footage, if SAM is installed. They are computed lazily.
 
     Args:
         with_things: whether to follow the largest things on the ground too, so that they can hide a fire.
-        with_boards: whether to follow a skateboard too, so that a new ground does not swallow it.
+        with_boards: whether to follow a skateboard too, so that it is kept when the ground is replaced.
     """
     if (network := load_network(device)) is None:
         return
@@ -123,8 +123,6 @@ def follow_figures(
 
 @dataclass(frozen=True)
 class _Selection:
-    """What is followed in a shot."""
-
     figures: Sequence[PendingObject] = ()
     things: Sequence[PendingObject] = ()
     boards: Sequence[PendingObject] = ()
@@ -145,15 +143,15 @@ class FollowedMattes(FollowingMattes):
     def follow(
         self, images: Iterable[np.ndarray], first: int = 0, tracker: FigureTracker | None = None
     ) -> Iterator[Mattes]:
-        waiting: deque[np.ndarray] = deque()
+        buffered: deque[np.ndarray] = deque()
 
         def read() -> Iterator[np.ndarray]:
             for image in images:
-                waiting.append(image)
+                buffered.append(image)
                 yield image
 
         def merge(row: int, parsed: Mattes) -> Mattes:
-            return self._merge(row, parsed, waiting.popleft(), tracker)
+            return self._merge(row, parsed, buffered.popleft(), tracker)
 
         start = first - self.footage.frames.start
         shot, frame = self.footage.locate(start)
@@ -207,7 +205,7 @@ def _on_board(
 
 
 def _as_things(alphas: Sequence[np.ndarray], parts: np.ndarray, first_id: int) -> Iterator[Figure]:
-    """Yield the mattes as things, unless they have slipped onto the ground or a figure."""
+    """Yield a :class:`Figure` for each thing's matte, unless the matte has drifted onto the ground or a figure."""
     others = total_share(parts, *GROUND, *FOREGROUND)
     for number, alpha in enumerate(alphas):
         small = shrink(alpha, others.shape[::-1])
@@ -216,7 +214,7 @@ def _as_things(alphas: Sequence[np.ndarray], parts: np.ndarray, first_id: int) -
 
 
 def _open_gaps(parts: np.ndarray, alphas: Sequence[np.ndarray], image: np.ndarray) -> np.ndarray:
-    """Turn the holes of exact figures into ground if they look like it. The parser closes the gap under an arm."""
+    """Turn the holes of exact figures into ground if they have its colour. The parser fills the gap under an arm."""
     covered, ground = _union(alphas, parts), total_share(parts, *GROUND)
     holes = cv2.morphologyEx(covered, cv2.MORPH_BLACKHAT, _GAP_KERNEL)
     # There must be ground beside the hole. Above the ground's far edge, a wall may have its colour.
@@ -249,8 +247,8 @@ def _with_exact(
     front = parts[IS_FIGURE].sum(0)
     if is_portrait:
         alphas = [np.maximum(alpha, _fill_holes(alpha, front)) for alpha in alphas]
-    seen = [(-number, alpha) for number, alpha in enumerate(alphas, 1) if alpha.max() > 0.5]
-    exact = [(number, alpha, shrink(alpha, size)) for number, alpha in seen]
+    visible = [(-number, alpha) for number, alpha in enumerate(alphas, 1) if alpha.max() > 0.5]
+    exact = [(number, alpha, shrink(alpha, size)) for number, alpha in visible]
     exact = [each for each in exact if _is_one_figure(each[2], parts)]
     covered = _union((small for *_, small in exact), parts)
     rest = np.maximum(front - covered, 0)
@@ -268,7 +266,7 @@ def _with_exact(
 
 
 def _is_one_figure(alpha: np.ndarray, parts: np.ndarray) -> bool:
-    """Check an exact matte against the parser. It may have slipped onto the scenery, or joined a rider and a horse."""
+    """Check an exact matte against the parser. It may have drifted onto the scenery, or joined a rider and a horse."""
     kinds = (parts[IS_FIGURE] * alpha).sum((1, 2))
     is_figure = kinds.sum() > _MIN_FIGURE_SHARE * alpha.sum()
     return is_figure and kinds.max() > _MIN_MAIN_KIND_SHARE * kinds.sum()
@@ -297,5 +295,5 @@ def _find_fragments(
         touches = total(cv2.dilate(figure, _RIM_KERNEL, iterations=3) > 0.5) > 0
         touched[touches] = np.minimum(touched[touches], figure.sum())
     is_small = smoothstep(total(np.ones_like(rest)) / (touched + 1), *_FRAGMENT_AREA_RAMP)
-    is_no_person = smoothstep(total(rest * person) / (total(rest) + 1e-6), *_FRAGMENT_PERSON_RAMP)
-    return (is_small * np.isfinite(touched) * is_no_person)[labels]
+    is_not_person = smoothstep(total(rest * person) / (total(rest) + 1e-6), *_FRAGMENT_PERSON_RAMP)
+    return (is_small * np.isfinite(touched) * is_not_person)[labels]

@@ -1,4 +1,4 @@
-"""Follow the *cast* of each shot with SAM: the figures and things that stay when a world replaces the whole scene.
+"""Track the *cast* of each shot with SAM: the figures and objects that are kept when an effect replaces the whole scene.
 
 :mod:`soundini.scene.objects.cast` chooses its *members*, of which the first is the *lead*. A *row* is the index of a frame in the
 footage, and ``frame`` is its index in its shot.
@@ -29,26 +29,26 @@ from soundini.scene.objects.prompts import Prompt
 from soundini.scene.shot import ShotFootage, spread_evenly
 
 _VIEWS = 3
-"""Frames that are compared to find the one that shows the lead best."""
+"""Number of frames that are compared to find the one that shows the lead best."""
 _MOTION_FRAMES = 2
-"""Distance over which motion is measured, to tell the cast from its background."""
+"""Interval in frames over which motion is measured, to separate the cast from its background."""
 _CLOSE_UP_FACTOR = 1.7
-"""Side of the crop in which limbs are looked for, in longer sides of their figure."""
+"""Side of the crop that is searched for limbs, relative to the figure's longer side."""
 _CLOSE_UP_SIDE = 448
 _MIN_HOLE_LOGIT = -2.0
-"""A hole with a higher mean logit is a part of its object."""
+"""A hole whose mean logit is above this is filled."""
 _MAX_HELD_GROWTH = 3.0
-"""Factor by which a held thing may grow more than its figure."""
+"""Maximum growth of a held thing's area, relative to the growth of its figure."""
 _MAX_HELD_DISTANCE = 0.7
-"""Distance of a held thing from its figure, relative to the square root of the figure's area."""
+"""Maximum distance of a held thing from its figure, relative to the square root of the figure's area."""
 _MAX_SEAM_WIDTH = 0.02
-"""Width of a crack between two figures, as a fraction of the frame's longer side."""
+"""Maximum width of a crack between two figures that is filled, as a fraction of the frame's longer side."""
 _CRACK_HALF_WIDTH = 0.05
-"""Of a crack through one figure, relative to the square root of its area."""
+"""Maximum half-width of a crack through one figure that is filled, relative to the square root of the figure's area."""
 _MIN_SEVERED_SHARE = 0.04
-"""Share of the figure that such a crack must cut off to be closed."""
+"""Minimum fraction of the figure that such a crack must cut off to be filled."""
 _MAX_SCRAP_SHARE = 0.02
-"""A loose piece with a smaller share of its object is dropped."""
+"""A detached piece below this fraction of its object's area is dropped."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -56,7 +56,7 @@ class _Member:
     """A figure with what it holds or rides, in one shot.
 
     Args:
-        objects: the figure first.
+        objects: the tracked objects, with the figure first.
         prompted: the frame in which they were chosen.
     """
 
@@ -67,7 +67,7 @@ class _Member:
     table: PendingObject | None = None
 
     def follow_to(self, frame: int) -> None:
-        """Follow the member to a frame. Give up a held thing that swells or is left behind: it was a gap, or scenery."""
+        """Track the member up to a frame. Drop any held thing that swells or falls behind, since it was a gap or background."""
         if self.table:  # the things on it belong to the figure wherever they are
             self.logits(frame)
             return
@@ -86,7 +86,7 @@ class _Member:
     def logits(self, frame: int) -> np.ndarray:
         found = [_without_scraps(each.logits(frame)) for each in self.objects]
         found += [_convex(self.table.logits(frame))] if self.table else []
-        largest = max(each.size for each in found)  # one that was never found has no size
+        largest = max(each.size for each in found)  # missing objects have tiny logit maps
         united = reduce(cv2.max, (each for each in found if each.size == largest))
         return _close_holes(_close_cracks(united))
 
@@ -100,7 +100,7 @@ class FollowedCast:
     """The members of each shot, the lead first.
 
     Args:
-        footage: cut wherever an edit begins or ends. Each piece has its own cast.
+        footage: split wherever an edit begins or ends. Each piece has its own cast.
     """
 
     footage: Footage
@@ -119,7 +119,7 @@ class FollowedCast:
         return figures
 
     def stance(self, row: int) -> tuple[float, float, float] | None:
-        """Return the lead's highest row, the row on which it stands and its column, in heights of the image."""
+        """Return the lead's top row, ground row and centre column, in image heights, or None if the lead is not visible."""
         members, frame = self._at(row)
         for lead in members[:1]:
             logits = lead.shot.stage(frame).inside(lead.logits(frame))
@@ -137,26 +137,26 @@ class FollowedCast:
 def following_cast(
     reader: FootageReader, network: ObjectNetwork, is_wanted: Sequence[bool]
 ) -> Generator[MaskMade, None, FollowedCast]:
-    """Choose and follow the cast wherever some frames are edited. Stop iterating to cancel."""
+    """Choose and track the cast of each shot that has edited frames, and yield progress. Stop iterating to cancel."""
     footage = reader.read(READ_SIDE).in_pieces()
     shots = [x for x in footage.camera.shots if is_wanted[x.first] and not x.idle]
     members, done, total = {}, 0, sum(len(footage.rows_of(shot)) for shot in shots)
     for shot in shots:
-        casting = _Casting(reader, footage, shot, network)
-        members[shot] = casting.choose()
+        chooser = _CastChooser(reader, footage, shot, network)
+        members[shot] = chooser.choose()
         frames = range(len(footage.rows_of(shot)))
         for frame in frames:
             for member in members[shot]:
                 member.follow_to(frame)
             yield MaskMade(done := done + 1, total, is_following=True)
-        for _ in casting.recover(members[shot]):
+        for _ in chooser.recover(members[shot]):
             for frame in frames:
                 members[shot][0].follow_to(frame)
                 yield MaskMade(done, total, is_following=True)
     return FollowedCast(footage, members)
 
 
-class _Casting:
+class _CastChooser:
     """Chooses whom to follow in one shot."""
 
     def __init__(
@@ -183,7 +183,7 @@ class _Casting:
         return members
 
     def recover(self, members: Sequence[_Member]) -> Iterator[None]:
-        """Add the objects that have dropped out of the followed lead. Yield whenever there is more to follow."""
+        """Add the objects that the lead's mask has lost during tracking. Yield after each, so that the caller tracks it."""
         for view in self._views if members else ():
             inside = self._shot.stage(view.frame).inside
             lead, *others = (inside(member.logits(view.frame)) for member in members)
@@ -262,10 +262,10 @@ def _close_holes(logits: np.ndarray) -> np.ndarray:
     count, labels = cv2.connectedComponents(np.pad(1 - solid, 1, constant_values=1), connectivity=4)
     labels = labels[1:-1, 1:-1].astype(np.intp)
     areas, sums = (np.bincount(labels.ravel(), x, count) for x in (None, logits.ravel()))
-    is_doubted = sums > _MIN_HOLE_LOGIT * areas
-    is_doubted[1] = False  # all around the object
-    is_doubted[0] = True
-    inside = cv2.erode(is_doubted[labels].view(np.uint8), np.ones((5, 5))) > 0
+    is_filled = sums > _MIN_HOLE_LOGIT * areas
+    is_filled[1] = False  # all around the object
+    is_filled[0] = True
+    inside = cv2.erode(is_filled[labels].view(np.uint8), np.ones((5, 5))) > 0
     return np.where(inside, np.maximum(logits, np.float32(MAX_LOGIT / 2)), logits)
 
 

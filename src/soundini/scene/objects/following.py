@@ -1,4 +1,4 @@
-"""Follow one object through one shot, and keep its logits in the store, which is the cache on disk.
+"""Track (*follow*) one object through one shot, and keep its logits in the store, which is the cache on disk.
 
 A *seeker* (SAM, or colour histograms) finds the object in keyframes, and the optical flow carries it to the frames between
 them. The span from one keyframe to the next is a *leap*. Where the masks carried from both ends of a leap disagree in the middle,
@@ -52,44 +52,44 @@ if TYPE_CHECKING:
     from soundini.models.sam import Sam
 
 READ_SIDE = 960
-"""Largest side in pixels of the frames in which an object is followed."""
+"""Maximum side in pixels of the frames in which an object is tracked."""
 FOLLOWING_SECONDS = 0.3
-"""Usual processor time in which SAM follows an object through a frame."""
+"""Typical CPU time per frame for tracking an object with SAM."""
 METHOD_VERSION = 11
-"""Part of the key of stored mattes. Raise it when a change would give other mattes."""
+"""Part of the cache key of mattes. Increment it when a change would give different mattes."""
 
 _LEAP_FRAMES = 4
 _CALM_LEAP_FRAMES = 8
 """Length of a leap while the flow agrees with the seeker."""
 _FAR_FRAMES = 60
-"""If a prompt is farther from the needed frames, the seeker gets there in strides, without the flow."""
+"""If the prompt is more frames than this from the needed frames, the gap is crossed in strides, without optical flow."""
 _STRIDE_FRAMES = 12
 _MIN_CARRIED_IOU = 0.85
-"""The middle of a leap needs no seeker if the masks that are carried there from both ends overlap so well."""
+"""If the masks carried from both ends of a leap reach this IoU in the middle, no extra keyframe is needed."""
 _RECENT_MEMORIES = 2
-"""Memories of keyframes that the seeker gets, beside that of the prompts."""
+"""Number of recent keyframe memories that the seeker gets, in addition to that of the prompted frame."""
 _PREVIOUS_FRAME_WEIGHT = 0.5
 """Weight of the previous frame in a frame's logits, where the flow is trusted. It steadies the edge."""
 _MIN_RIVAL_SHARE = 0.3
-"""Share of the seeker's mask that a separate piece needs to be taken for a rival."""
+"""Minimum fraction of the seeker's mask for a separate component to be tested as a rival."""
 _MIN_STEP_CONFIDENCE = 0.55
-"""Confidence in the flow, per frame, from which a piece counts as having been there before."""
+"""Minimum flow confidence per frame to conclude that a component was already present in an earlier frame."""
 _MIN_JUMP_SHARE = 0.3
-"""Share of an object that its mask must gain or lose in unchanged pixels to have jumped. In DAVIS it stays below 0.2."""
+"""A mask has jumped to a rival if it changes by this fraction in pixels whose colour is constant. DAVIS stays below 0.2."""
 _MIN_JUMP_DISTANCE = 1 / 3
-"""Fraction of its size by which it must also have moved. A white dog that leaps before white ground changes few pixels too."""
+"""The mask must also move by this fraction of its size, since a white dog running over white ground changes few pixels too."""
 _CHECKPOINT_FRAMES = 16
-"""One checkpoint stays on disk for every so many frames."""
+"""Interval in frames between the checkpoints that are kept on disk."""
 _LEVELS_PER_LOGIT = 255 / (2 * MAX_LOGIT)
 
 
 class NoObjectError(MaskError):
-    """The prompts are on nothing that can be followed."""
+    """The prompts select no object that can be tracked."""
 
 
 @dataclass(frozen=True)
 class ObjectNetwork:
-    """The installed SAM. It is loaded at its first use, so stored mattes cost no loading."""
+    """The installed SAM. It is loaded lazily, so cached mattes need no loading."""
 
     weights: Path
     device: str = "auto"
@@ -119,7 +119,7 @@ _IN_USE: WeakValueDictionary[tuple[Path, str], ObjectNetwork] = WeakValueDiction
 def load_network(device: str = "auto") -> ObjectNetwork | None:
     """Return SAM without loading its weights yet, or None if the weights or the packages are missing.
 
-    Objects are followed in threads beside the sampler. Torch aborts if two threads use Apple's GPU, so they take the CPU.
+    Objects are followed in threads beside the sampler. Torch aborts if two threads use Apple's GPU, so SAM uses the CPU there.
     """
     device = "cpu" if device.startswith("mps") else device
     weights = converted_file(OBJECTS)
@@ -129,7 +129,7 @@ def load_network(device: str = "auto") -> ObjectNetwork | None:
 
 
 def lacks_library() -> bool:
-    """Return whether the weights are there, and the installed packages cannot run them."""
+    """Return whether SAM's weights are downloaded but the installed packages cannot run them."""
     return converted_file(OBJECTS).is_file() and not can_run_network()
 
 
@@ -146,7 +146,7 @@ class Followed:
     folder: Path
 
     def matte(self, frame: int, image: np.ndarray) -> np.ndarray:
-        """Return the object's share of each pixel of a frame, which may have any size.
+        """Return the object's alpha in a frame, fitted to the frame's image, which may have any size.
 
         Shape:
             ``image``: ``[H, W, 3]``, ``uint8`` or in [0, 1]; returns ``float32 [H, W]``.
@@ -190,19 +190,19 @@ def follow(
     is_quick: bool = False,
     needed: range | None = None,
 ) -> Generator[int, None, Followed]:
-    """Follow an object forwards and backwards from the first prompt that adds, and yield the number of frames done.
+    """Track an object forwards and backwards from the first positive prompt, and yield the number of frames done.
 
-    A prompt on another frame holds from there on, away from the first: a point corrects the object, and a box names it anew.
-    Results are stored as they come, so the same call later resumes. A call with one further prompt reuses the frames that this
+    A prompt in another frame applies from there on, away from the first: a point corrects the mask, and a box selects it anew.
+    Results are stored incrementally, so a repeated call resumes. A call with one further prompt reuses the frames that this
     prompt does not change.
 
     Args:
         images: decodes the frames of the shot, ``uint8 [H, W, 3]`` within :data:`READ_SIDE`. It is called once or twice.
         network: None to follow with the parser and colours, which is much coarser.
-        begun: gets the mattes while they are still being stored.
-        ground: to follow the ground instead of an object, the parser's probability of it in the frame of the prompt.
+        begun: a callback that receives the result early, while frames are still being stored.
+        ground: the parser's ground probability in the prompted frame. If given, the ground is tracked instead of an object.
         is_quick: see :class:`NetworkSeeker`.
-        needed: the frames beyond which following may stop. By default all are needed.
+        needed: the frames whose mattes are needed, by default all. Tracking stops once they are done.
     """
     start = next((prompt.frame for prompt in prompts if prompt.adds), None)
     if start is None:
@@ -210,8 +210,8 @@ def follow(
     method = METHOD_VERSION, parse.fingerprint, network and network.fingerprint
     method += () if ground is None else (hashlib.sha256(ground.tobytes()).digest(),)
     method += ("quick",) * is_quick
-    hurries = bool(network and needed and _distance(start, needed) > _FAR_FRAMES)
-    method += (needed,) * hurries
+    is_far = bool(network and needed and _distance(start, needed) > _FAR_FRAMES)
+    method += (needed,) * is_far
     # The second key is that of the same object before its last correction.
     keys = (method, list(prompts)), (method, list(prompts[:-1]))
     digests = [hashlib.sha256(repr(key).encode()) for key in keys]
@@ -236,7 +236,7 @@ def follow(
                 if ground is not None and network
                 else _Follower(reel, prompts, seeker_of(network, parse, is_quick=is_quick), folder)
             )
-            yield from follower.run(images(), start, needed or range(count), hurries=hurries)
+            yield from follower.run(images(), start, needed or range(count), is_far=is_far)
         store.trim(keep=folder)
     yield count
     return followed
@@ -260,7 +260,7 @@ def _copy_unchanged(before: Path, folder: Path, start: int, corrected: int) -> N
 
 @dataclass
 class _Progress:
-    """How far an object has been followed in one direction, and all that is needed to resume. Saved, it is a checkpoint."""
+    """The tracking state in one direction of time. It is saved as a checkpoint, from which tracking can resume."""
 
     frame: int
     logits: np.ndarray
@@ -307,7 +307,7 @@ class _Follower:
         """Lossless copies. In the reel's JPEG, a prompt might find another object than it did in a preview."""
 
     def run(
-        self, images: Iterable[np.ndarray], start: int, needed: range, *, hurries: bool
+        self, images: Iterable[np.ndarray], start: int, needed: range, *, is_far: bool
     ) -> Generator[int]:
         for frame, image in enumerate(images):
             self._reel.append(image)
@@ -325,8 +325,8 @@ class _Follower:
         _write_logits(self._folder, start, first.logits)
         done = 1
         ends = ("backwards", 0, needed[0]), ("forwards", len(self._reel) - 1, needed[-1])
-        for way, end, last in ends:
-            files = sorted(self._folder.glob(f"{way}-*.npz"), reverse=True)
+        for direction, end, last in ends:
+            files = sorted(self._folder.glob(f"{direction}-*.npz"), reverse=True)
             progress = next(filter(None, map(_Progress.load, files)), None)
             no_rival = nowhere(first.logits.shape)
             progress = progress or _Progress(start, first.logits, no_rival, [first.memory])
@@ -334,12 +334,12 @@ class _Follower:
                 yield done + abs(progress.frame - start)
                 ahead = progress.frame + _STRIDE_FRAMES * (1 if end > start else -1)
                 is_free = not any(abs(n - ahead) < _STRIDE_FRAMES for n in self._prompts)
-                if hurries and is_free and _distance(progress.frame, needed) > 2 * _STRIDE_FRAMES:
+                if is_far and is_free and _distance(progress.frame, needed) > 2 * _STRIDE_FRAMES:
                     self._stride(progress, ahead)
                 else:
                     self._leap(progress, end, int((first.logits > 0).sum()))
                 checkpoint = abs(progress.frame - start) // _CHECKPOINT_FRAMES
-                progress.save(self._folder / f"{way}-{checkpoint:06}.npz")
+                progress.save(self._folder / f"{direction}-{checkpoint:06}.npz")
             done += abs(end - start)
         if len(needed) == len(self._reel):
             write_whole(self._folder / "done", b"")
@@ -354,9 +354,9 @@ class _Follower:
     def _leap(self, progress: _Progress, end: int, area: int) -> None:
         """Go on to the next keyframe, and store the frames on the way. ``area`` is the object's first size in pixels."""
         self._steps.clear()
-        way = 1 if end > progress.frame else -1
+        direction = 1 if end > progress.frame else -1
         frames = [progress.frame]
-        for frame in range(progress.frame + way, end + way, way)[: progress.leap]:
+        for frame in range(progress.frame + direction, end + direction, direction)[: progress.leap]:
             if len(frames) > 1 and self._prompts.keys() & {frames[-1], frame}:
                 break  # a correction is a leap of its own, so that it does not leak backwards
             frames.append(frame)
@@ -442,8 +442,8 @@ class _Follower:
             candidate = np.where(piece, logits, np.float32(-MAX_LOGIT))
             *_, (before, confidence) = carry(candidate, frames[::-1], self._move)
             was = before > 0
-            needed = _MIN_STEP_CONFIDENCE ** (len(frames) - 1)
-            if not was.any() or np.median(np.asarray(confidence)[was]) < needed:
+            min_confidence = _MIN_STEP_CONFIDENCE ** (len(frames) - 1)
+            if not was.any() or np.median(np.asarray(confidence)[was]) < min_confidence:
                 continue
             if first[was].max() <= 0 and max(first.max(), known_rival[was].max()) > 0:
                 rival = np.maximum(rival, candidate)
@@ -475,8 +475,8 @@ class _GroundFollower(_Follower):
         self._parse = parse
 
     def _leap(self, progress: _Progress, end: int, area: int) -> None:
-        way = 1 if end > progress.frame else -1
-        frames = range(progress.frame, end + way, way)
+        direction = 1 if end > progress.frame else -1
+        frames = range(progress.frame, end + direction, direction)
         figures = total_share(self._parse(self._image(frames[0])), *FOREGROUND)
         leap = Leap(map(self._image, frames), progress.logits, figures)
         keyframe = frames[leap.length]
@@ -489,6 +489,7 @@ class _GroundFollower(_Follower):
 
 
 def _with_memory(new: Sighting, old: list[np.ndarray], is_marked: bool = False) -> list[np.ndarray]:
+    """Add a sighting's memory to the list. The memory of a prompted (marked) frame replaces all others."""
     if new.memory is None:
         return old
     return [new.memory] if is_marked else [old[0], new.memory, *old[1:_RECENT_MEMORIES]]

@@ -1,7 +1,7 @@
-"""Let SAM outline the ground that the scene parser has found roughly.
+"""Refine the scene parser's coarse ground with SAM.
 
-In one frame, SAM is prompted with points until its segments cover the likely ground. Each segment counts as ground as a whole
-or not at all. Their union is then followed as one object, so that an object on the ground does not flicker.
+In one frame, SAM is prompted with points until its segments cover the likely ground. Each segment is accepted or rejected as a
+whole. Their union is then tracked as one object, so that an object on the ground does not flicker.
 """
 
 from collections.abc import Sequence
@@ -23,15 +23,15 @@ if TYPE_CHECKING:
 
 _MAX_POINTS = 24
 _MIN_HALF_WIDTH = 1.3
-"""A thinner area gets no point. In pixels of SAM's output."""
+"""Minimum half-width of an area that gets a point prompt, in pixels of SAM's output."""
 _MIN_SCORE = 0.35
 _DUPLICATE_IOU = 0.85
 _SURROUNDINGS = np.ones((11, 11), np.uint8)
-"""Within this distance, in pixels of SAM's output, what a segment of ground leaves out counts as no ground."""
+"""Pixels within this kernel of a ground segment, but outside it, get a vote against ground. In pixels of SAM's output."""
 
 
 class GroundSeeker:
-    """Finds the ground in whole frames. It has the methods of the other seekers, but ignores prompts and guesses.
+    """Finds the ground in whole frames. It has the interface of ``NetworkSeeker``, but ignores prompts and guesses.
 
     Args:
         parsed: the parser's probability of the ground in the frame that is given to :meth:`pick`.
@@ -64,7 +64,7 @@ class GroundSeeker:
         encoded = self._sam.encode(image)
         best = best_proposal(self._sam.propose(encoded, (), memories))
         memory = self._sam.remember(encoded, best) if best.quality > MIN_MEMORY_QUALITY else None
-        # The network draws the ground a little too small, and doubts the border of its input.
+        # The network draws the ground a little too small, and is uncertain at the border of its input.
         logits = np.pad(best.logits[2:-2, 2:-2], 2, "edge") + 0.5
         return Sighting(stretch(logits, image.shape), memory)
 
@@ -88,12 +88,12 @@ class GroundSeeker:
 
 
 def _score(segment: Proposal) -> float:
-    """Rate a segment by its expected quality, and by how little it depends on the threshold."""
+    """Rate a segment by SAM's predicted quality times its stability, which is how little it depends on the threshold."""
     return segment.quality * (segment.logits > 1).sum() / max(1, (segment.logits > -1).sum())
 
 
 def _purity(parsed: np.ndarray, logits: np.ndarray) -> float:
-    """Return 1 for a segment that is all ground or no ground to the parser, and 0 for an even mixture."""
+    """Return 1 if the parser labels all or none of a segment as ground, and 0 for an even mixture."""
     return abs(2 * float(parsed[logits > 0].mean()) - 1)
 
 
@@ -115,6 +115,6 @@ def _vote(parsed: np.ndarray, segments: Sequence[tuple[Proposal, float]]) -> np.
         if share > 0.7:
             near = cv2.blur(cv2.dilate(alpha, _SURROUNDINGS), (5, 5))
             weights += 0.1 * weight * (1 - certain) * near * (1 - alpha)
-    # One segment may hold both a rink and its boards.
+    # One segment may hold both an ice rink and its walls, so stay near the parser's ground.
     near = cv2.dilate(parsed, np.ones((5, 5), np.uint8))
     return smoothstep(votes / weights, 0.25, 0.75) * smoothstep(near, 0.2, 0.45)

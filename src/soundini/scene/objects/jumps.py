@@ -1,4 +1,4 @@
-"""Measure how high a followed figure jumps. Otherwise its raised feet would put it farther from the camera."""
+"""Measure how high a tracked person or animal jumps. Depth is read from the feet, so a jump would look like moving away."""
 
 from collections.abc import Callable
 
@@ -13,7 +13,7 @@ _MAX_JUMP_SECONDS = 0.9
 
 
 class JumpHeights:
-    """A figure is in the air while its lowest row is higher than it is both shortly before and shortly after.
+    """Detects jumps: a figure is in the air while its lowest row is higher than both shortly before and shortly after.
 
     Args:
         logits: returns the figure's logits in a frame of the shot.
@@ -29,7 +29,7 @@ class JumpHeights:
         self._feet: dict[int, float | None] = {}
 
     def at(self, frame: int) -> float:
-        """Return the figure's height above the ground, in heights of the image between the bars."""
+        """Return the figure's height above the ground, in heights of the image between the letterbox bars."""
         near = range(max(0, frame + 1 - self._span), min(self._frames, frame + self._span))
         feet = {n: foot for n in near if (foot := self._foot(n)) is not None}
         if frame not in feet:
@@ -40,7 +40,7 @@ class JumpHeights:
         return float(dips[self._span + [*feet].index(frame), 0])
 
     def _foot(self, frame: int) -> float | None:
-        """Return the figure's lowest row without the camera's motion, or None if it is not seen."""
+        """Return the figure's lowest row without the camera's motion, or None if it is not visible."""
         if frame not in self._feet:
             mask, (_, top, _, bottom) = self._logits(frame) > 0, self._shot.edges
             moved = float(self._shot.moved[frame, 1])

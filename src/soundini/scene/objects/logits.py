@@ -1,4 +1,4 @@
-"""Handle the logits of a followed object: crop them to a window, compare them, and carry them along the optical flow.
+"""Handle the logits of a tracked object: crop them to a window, compare them, and carry them along the optical flow.
 
 The logits are ``float32 [H, W]`` at the size of the frame, and above 0 inside the object. A *window* is a box around the object.
 A *seeker* finds the object in a single frame, with SAM or by colours.
@@ -17,17 +17,17 @@ from soundini.scene.propagation import Carried
 
 MAX_LOGIT = 8.0
 SPECK_SHARE = 0.03
-"""Share of a mask below which a separate piece of it is noise."""
+"""A connected component below this fraction of its mask is treated as noise."""
 SAME_OBJECT_IOU = 0.6
 
 _WINDOW_MARGIN = 0.3
 """Margin on each side of an object, as a fraction of its size."""
 _MIN_WINDOW_SIDE = 0.4
-"""Fraction of the frame's shorter side."""
+"""Minimum side of a window, as a fraction of the frame's shorter side."""
 _FLOW_PIXELS = 160 * 160
-"""Size at which the flow of a window is computed."""
+"""Maximum area in pixels at which the flow of a window is computed."""
 _MOTION_BLUR_SIZE = (21, 21)
-"""Pixels at that size over which the object's motion is averaged."""
+"""Size of the box filter that averages the object's flow, in pixels at that resolution."""
 _MISMATCH_LEVELS = 14.0
 """Difference of colour along the flow, in levels of 255, at which the confidence in the flow is 1 / e."""
 _MIN_CONFIDENCE = 1e-3
@@ -37,7 +37,7 @@ _UNCHANGED_DEVIATIONS = 0.4
 _SEARCH_DISTANCE = 2.5
 """How far a fast object is searched for, in multiples of its size."""
 _MAX_TEMPLATE_ASPECT = 1.5
-"""The thin rest of a half-hidden object would match anywhere."""
+"""Maximum aspect ratio for template matching. The thin visible part of a half-hidden object would match anywhere."""
 _MIN_MATCH_RATIO = 2.5
 """Factor by which the template must match better at its new position than at its old one."""
 
@@ -47,9 +47,8 @@ class Sighting:
     """An object in one frame."""
 
     logits: np.ndarray
-    """``float32 [H, W]``."""
     memory: np.ndarray | None = None
-    """What the seeker recognises the object by in other frames. None if the object is not seen well."""
+    """The seeker's representation of the object, for recognising it in other frames. None if it is not clearly visible."""
 
 
 def nowhere(shape: tuple[int, ...]) -> np.ndarray:
@@ -63,8 +62,8 @@ def full_box(shape: tuple[int, ...]) -> Box:
 
 def window_around(box: Box, shape: tuple[int, ...]) -> Box:
     """Return the window in which an object is searched for, given its box."""
-    least = max(1, round(_MIN_WINDOW_SIDE * min(shape[:2])))
-    return roi_box(box, (shape[0], shape[1]), pad=_WINDOW_MARGIN, min_size=least)
+    min_side = max(1, round(_MIN_WINDOW_SIDE * min(shape[:2])))
+    return roi_box(box, (shape[0], shape[1]), pad=_WINDOW_MARGIN, min_size=min_side)
 
 
 def crop(image: np.ndarray, window: Box) -> np.ndarray:
@@ -91,7 +90,7 @@ def connected(mask: np.ndarray, pixel: Box) -> np.ndarray:
 
 
 def overlap(first: np.ndarray, second: np.ndarray) -> float:
-    """Return the intersection over the union of what is above 0; 1 if both are empty."""
+    """Return the IoU of the positive areas of two logit maps, or 1 if both are empty."""
     union = np.count_nonzero((first > 0) | (second > 0))
     return float(np.count_nonzero((first > 0) & (second > 0)) / union) if union else 1.0
 
@@ -184,7 +183,7 @@ def _match_template(
     best = after.argmin()
     if distance.flat[best] < 0.5:
         return None
-    # A look-alike would have matched around there before.
+    # Reject a look-alike: it would also have matched near that position in the previous frame.
     around = cv2.erode(errors(here), np.ones((5, 5), np.uint8))
     others = min(around.flat[best], after.flat[distance.argmin()])
     if others < _MIN_MATCH_RATIO * max(after.flat[best], _MISMATCH_LEVELS**2):

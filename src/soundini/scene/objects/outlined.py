@@ -1,6 +1,6 @@
 """Add SAM's outline of the ground to the mattes of each frame.
 
-SAM starts from the scene parser's ground in an early frame of each shot, and follows it from there.
+SAM starts from the scene parser's ground in an early frame of each shot, and tracks it from there.
 """
 
 from collections.abc import Callable, Iterable, Iterator
@@ -28,16 +28,16 @@ from soundini.scene.parts import total_share
 from soundini.scene.shot import ShotFootage
 
 _MIN_GROUND_AREA = 0.03
-"""Fraction of a frame that the ground has to cover to be followed."""
+"""Minimum fraction of a frame that the ground must cover to be tracked."""
 
 
 def outline_ground(reader: FootageReader, device: str) -> None:
-    """Give the footage of a reader the outline of its ground, if SAM is installed. The outline is found on demand."""
+    """Add SAM's outline of the ground to a reader's footage, if SAM is installed. The outline is computed lazily."""
     footage = reader.read(READ_SIDE)
     mattes = footage.mattes
     if isinstance(mattes, OutlinedMattes) or (network := load_network(device)) is None:
         return
-    unfollowed = mattes.others if isinstance(mattes, FollowedMattes) else mattes
+    parsed_source = mattes.others if isinstance(mattes, FollowedMattes) else mattes
 
     @cache
     def ground_of(shot: ShotFootage) -> list[PendingObject]:
@@ -45,8 +45,8 @@ def outline_ground(reader: FootageReader, device: str) -> None:
             return []
         row = shot.first + frame
         images = reader.scenes(READ_SIDE, range(row, row + 1))
-        (seen,) = unfollowed.follow(images, footage.frames[row])
-        parsed = total_share(seen.parts, *GROUND)
+        (first_mattes,) = parsed_source.follow(images, footage.frames[row])
+        parsed = total_share(first_mattes.parts, *GROUND)
         return [follow_later(reader, shot, [Prompt(frame, 0, 0, 1, 1)], network, parsed)]
 
     reader.footage = replace(footage, mattes=OutlinedMattes(mattes, footage.in_pieces(), ground_of))
@@ -80,7 +80,7 @@ class OutlinedMattes(FollowingMattes):
 
 
 def pending_objects(mattes: MatteSource) -> list[PendingObject]:
-    """Return the grounds, figures and things that a source of mattes follows, in all shots."""
+    """Return all objects, including the ground, that a matte source tracks in any shot."""
     if isinstance(mattes, OutlinedMattes):
         grounds = (x for shot in mattes.footage.camera.shots for x in mattes.ground_of(shot))
         return [*pending_objects(mattes.others), *grounds]

@@ -1,4 +1,4 @@
-"""Follow objects lazily: only when their mattes are asked for, and then ahead in another thread while these are used.
+"""Track (*follow*) objects lazily. Tracking starts when a matte is first requested, and then runs ahead in another thread.
 
 :class:`FollowingMattes` is the base of the matte sources that do so for figures and for the ground. A *row* is the index of a
 frame in the footage, and ``frame`` is its index in its shot.
@@ -30,10 +30,10 @@ from soundini.scene.parser import Parser
 from soundini.scene.shot import ShotFootage
 
 _POLL_SECONDS = 0.05
-"""A thread that waits for the lock checks so often whether the other thread has stored its frame."""
+"""Interval at which a thread that waits for the lock checks whether the other thread has stored the frame it needs."""
 
 Work = Callable[[Callable[[Followed], None]], Generator[int, None, Followed]]
-"""Begins :func:`~soundini.scene.objects.following.follow`, given its argument ``begun``."""
+"""Starts :func:`~soundini.scene.objects.following.follow`, given its ``begun`` callback."""
 
 
 class PendingObject:
@@ -52,7 +52,7 @@ class PendingObject:
 
     @property
     def is_stored(self) -> bool:
-        """Whether nothing is left to follow. Finding that out decodes the shot once."""
+        """Whether all frames are already tracked and cached. Checking this decodes the shot once."""
         self._advance(lambda: bool(self._begun))
         return self._has(0) and self._has(self.frames - 1)
 
@@ -66,12 +66,12 @@ class PendingObject:
     def _has(self, frame: int) -> bool:
         return self._is_missing or any(each.has(frame) for each in self._begun)
 
-    def _advance(self, is_there: Callable[[], bool]) -> None:
-        while not is_there():
+    def _advance(self, is_done: Callable[[], bool]) -> None:
+        while not is_done():
             if not self._lock.acquire(timeout=_POLL_SECONDS):
                 continue
             try:
-                if not (is_there() or self._step()):
+                if not (is_done() or self._step()):
                     return
             finally:
                 self._lock.release()
@@ -95,7 +95,7 @@ class PendingObject:
 
 @contextmanager
 def following_ahead(objects: Sequence[PendingObject], first: int) -> Iterator[None]:
-    """Follow some objects of one shot side by side, from a frame on, until the block ends."""
+    """Track some objects of one shot in a background thread, from frame ``first`` on, until the ``with`` block ends."""
     pending = [each for each in objects if not each.is_stored]
     pool = ThreadPoolExecutor(1)
     if pending:
@@ -132,7 +132,8 @@ class FollowingMattes:
     """The base of a :class:`~soundini.scene.mattes.MatteSource` that adds followed objects to the mattes of another source.
 
     Args:
-        footage: cut wherever an edit begins or ends. Each piece has its own objects.
+        others: the underlying matte source.
+        footage: split wherever an edit begins or ends. Each piece has its own objects.
     """
 
     others: MatteSource

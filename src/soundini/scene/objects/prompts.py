@@ -22,24 +22,24 @@ Parse = Callable[[np.ndarray], np.ndarray]
 """Returns the probability of each part of the scene in a ``uint8`` image, ``[10, h, w]``."""
 
 SCENERY = ("sky", "ground", "water")
-"""Parts that are no objects."""
+"""Parser classes that cannot be selected as objects."""
 MAX_OBJECT_AREA = 0.8
-"""Fraction of the frame."""
+"""Maximum area of an object, as a fraction of the frame."""
 
 _WORK_SIDE = 160
 """Longer side in pixels of the images in which subjects are looked for."""
 _MIN_AREA = 0.002
-"""Fraction of the frame that a subject or a thing covers."""
+"""Minimum area of a subject or a thing, as a fraction of the frame."""
 _MIN_THING_HEIGHT = 0.06
-"""Fraction of the frame's height."""
+"""Minimum height of a thing, as a fraction of the frame's height."""
 _MIN_GROUND_BEHIND = 0.15
-"""Fraction of the ground that lies behind a thing that can hide a fire. With less, the thing counts as backdrop."""
+"""Minimum fraction of the ground that must lie behind a thing for it to hide a fire. Otherwise it is part of the backdrop."""
 _MIN_RELATIVE_WEIGHT = 0.15
-"""A candidate with less of the main subject's weight is a bystander."""
+"""A candidate below this fraction of the main subject's weight is ignored as a bystander."""
 _SIMILAR_WEIGHT_FACTOR = 1.6
 """Factor by which the weight of a subject may differ between two frames that show it equally well."""
 _MIN_COLOUR_DISTANCE = 18.0
-"""Distance in CIELAB from every colour at the frame's border, above which a pixel belongs to an object."""
+"""A pixel belongs to an object if its CIELAB distance from every colour at the frame's border exceeds this."""
 _COLOUR_WEIGHT = 0.2
 """Weight of an object that is found by its colours, relative to a figure of its size."""
 
@@ -55,7 +55,7 @@ class Prompt:
     width: float = 0.0
     height: float = 0.0
     adds: bool = True
-    """False for a point that takes away."""
+    """False for a negative point, which removes an area from the mask."""
 
     @classmethod
     def of_box(cls, frame: int, box: Box, shape: tuple[int, ...]) -> Prompt:
@@ -121,7 +121,7 @@ def centrality(shape: tuple[int, ...]) -> np.ndarray:
 
 
 def share_of(names: tuple[str, ...], shares: np.ndarray, shape: tuple[int, ...]) -> np.ndarray:
-    """Return the total share of some parts, at the size of an image."""
+    """Return the summed probability of some of the parser's classes, resized to an image's shape."""
     return cv2.resize(total_share(shares, *names), shape[1::-1])
 
 
@@ -131,35 +131,35 @@ def find_subjects(
     """Return a prompt for each of the main subjects of a shot, the best first. There may be none.
 
     A subject is large and near the middle. A figure gets a point, and anything else whose colours stand out gets a box. All
-    prompts are in one frame, so no two name the same subject. If possible, that frame shows the whole figure, because a point on
-    a figure that is cut off may name only a wheel.
+    prompts are in one frame, so no two select the same subject. If possible, that frame shows the whole figure, because a point
+    on a figure that is cut off may select only a wheel.
 
     Args:
         images: a few frames of the shot, ``uint8``, by their number in it.
-        is_early: whether to take the first frame that is about as good as the best. Following can then begin sooner.
+        is_early: whether to take the first frame that is about as good as the best. Tracking can then begin sooner.
     """
     found = [_find_candidates(number, image, parse) for number, image in images.items()]
     found = sorted(filter(None, found), key=lambda candidates: candidates[0].weight)
     if not found:
         return []
-    least = _MIN_RELATIVE_WEIGHT * found[len(found) // 2][0].weight
-    found = [each for each in found if each[0].is_whole and each[0].weight > least] or found
-    typical = found[len(found) // 2]  # in the heaviest, two subjects may have run together
+    cutoff = _MIN_RELATIVE_WEIGHT * found[len(found) // 2][0].weight
+    found = [each for each in found if each[0].is_whole and each[0].weight > cutoff] or found
+    typical = found[len(found) // 2]  # at the highest weight, two subjects may have merged
     if is_early:
         factor, weight = _SIMILAR_WEIGHT_FACTOR, typical[0].weight
         alike = (x for x in found if 1 / factor < x[0].weight / weight < factor)
         typical = min(alike, key=lambda candidates: candidates[0].prompt.frame)
-    least = _MIN_RELATIVE_WEIGHT * typical[0].weight
-    return [each.prompt for each in typical[:most] if each.weight > least]
+    cutoff = _MIN_RELATIVE_WEIGHT * typical[0].weight
+    return [each.prompt for each in typical[:most] if each.weight > cutoff]
 
 
-def standing_things(frame: int, shares: np.ndarray, most: int | None = None) -> list[list[Prompt]]:
-    """Return a box and a point for each thing that has ground on both sides, the largest first. Figures do not count.
+def standing_things(frame: int, shares: np.ndarray, limit: int | None = None) -> list[list[Prompt]]:
+    """Return a box and a point for each thing that has ground on both sides, the largest first. Figures are excluded.
 
-    The parser sees only the part in front of the ground, so the box is twice as high.
+    This detects only the lower part of a thing, which has ground beside it, so the box is extended to twice that height.
 
     Args:
-        most: how many of the largest are considered. A piece of the backdrop among them is left out, and not replaced.
+        limit: number of the largest candidates to consider. Any that turn out to be backdrop are dropped, and not replaced.
     """
     height, width = shares.shape[1:]
     ground = total_share(shares, *GROUND) > 0.5
@@ -168,7 +168,7 @@ def standing_things(frame: int, shares: np.ndarray, most: int | None = None) -> 
     column = np.ones((round(_MIN_THING_HEIGHT * height) | 1, 1))
     between = cv2.morphologyEx(between, cv2.MORPH_OPEN, column)
     found = []
-    for inside in pieces(between > 0, pixels=round(_MIN_AREA * between.size))[:most]:
+    for inside in pieces(between > 0, pixels=round(_MIN_AREA * between.size))[:limit]:
         box = box_of(inside)
         if ground[: box.bottom].sum() > _MIN_GROUND_BEHIND * ground.sum():
             taller = box.union(replace(box, y=max(0, box.y - box.height)))
@@ -178,7 +178,7 @@ def standing_things(frame: int, shares: np.ndarray, most: int | None = None) -> 
 
 
 def _find_candidates(frame: int, image: np.ndarray, parse: Parse) -> list[_Candidate]:
-    """List the possible subjects of one frame by falling weight."""
+    """List the possible subjects of one frame by descending weight."""
     small = fit_within(image, _WORK_SIDE)
     figures, central = share_of(FOREGROUND, parse(image), small.shape), centrality(small.shape)
     found = []
@@ -198,7 +198,7 @@ def _find_candidates(frame: int, image: np.ndarray, parse: Parse) -> list[_Candi
 
 
 def _standing_out(image: np.ndarray) -> np.ndarray:
-    """Mark the pixels whose colour is unlike all at the border of an image."""
+    """Mark the pixels whose colour differs from every colour at the border of an image."""
     colours = cv2.cvtColor(cv2.blur(image, (3, 3)).astype(np.float32) / 255, cv2.COLOR_RGB2LAB)
     colours[..., 0] *= 0.5  # shading changes the lightness within one surface
     border = np.concatenate([colours[0], colours[-1], colours[:, 0], colours[:, -1]])[::4]

@@ -1,7 +1,7 @@
 """Find an object in single frames with SAM, which is shown only a window around the object.
 
-SAM answers a prompt with *proposals*: masks, each with the *quality* that SAM expects of it. From a proposal it makes a *memory*,
-by which it finds the object in other frames. A *figure* is a person, an animal or a vehicle that the scene parser sees.
+SAM answers a prompt with *proposals*: masks, each with a predicted *quality*. It encodes a proposal into a *memory*, with
+which it finds the object in other frames. A *figure* is a person, an animal or a vehicle that the scene parser sees.
 """
 
 from collections.abc import Sequence
@@ -34,38 +34,38 @@ if TYPE_CHECKING:
     from soundini.models.sam import Encoded, Point, Proposal, Sam
 
 MIN_MEMORY_QUALITY = 0.5
-"""The memory of a worse mask would lead the next frames astray."""
+"""Minimum quality for a mask to be kept as a memory. A worse mask would mislead the following frames."""
 
 _CONVINCING_QUALITY = 0.8
 _CROWD_QUALITY = 0.65
-"""Quality from which a mask in the box of a crowd is a single figure."""
+"""Minimum quality for a mask inside a crowd's box to be accepted as a single figure."""
 _LOOSE_MARGINS = (0.25, 0.5)
 """Margins of the boxes that are tried around a piece of a figure, as fractions of its size."""
 _MAX_BORDER = 0.33
-"""Share of the frame's border that an object covers. A mask that covers more is a backdrop."""
+"""Maximum fraction of the frame's border that an object may cover. A mask that covers more is a backdrop."""
 _MAX_SCENERY_BORDER = 0.1
-"""The same where the parser sees sky, ground or water."""
+"""The same limit for points that the parser labels as sky, ground or water."""
 _MAX_CORNER_BORDER = 0.25
-"""The same for a small and distinct mask there, such as a boulder in a corner."""
+"""The same limit for a small and distinct mask at such a point, for example a boulder in a corner."""
 _DISTINCT_QUALITY = 0.9
 _MAX_CORNER_AREA = 0.15
 _MIN_SHARE_IN_BOX = 0.9
 _MIN_WORN_SHARE = 0.7
-"""Share of a piece that lies within a figure if it is worn and not held."""
+"""A piece is worn, rather than held, if at least this fraction of it lies within the figure."""
 _MAX_HELD_AREA = 0.25
-"""Relative to the figure. A larger piece belongs to its neighbour."""
+"""Maximum area of a held object, relative to the figure. A larger piece belongs to a neighbouring figure."""
 _MIN_FIGURE_SHARE = 0.5
-"""Share of a figure's mask that the parser must see as a figure."""
+"""Minimum fraction of a figure's mask that the parser must label as figure."""
 _QUICK_SIDE = 320
-"""A smaller side of SAM's input, in pixels. At 256, dogs lose legs."""
+"""Reduced side of SAM's input for quick tracking, in pixels. At 256, the masks of dogs lose legs."""
 _MAX_QUICK_AREA = 1 / 2
-"""Largest window for that side, as a fraction of the frame."""
+"""Maximum area of a window for quick tracking, as a fraction of the frame."""
 _CUT_OFF_SHARE = 0.03
-"""An object that touches more of a window's side reaches beyond the window."""
+"""An object that touches more than this fraction of a window's side is assumed to extend beyond the window."""
 
 
 class NetworkSeeker:
-    """Finds an object by prompts, and then again near where it was.
+    """Selects an object from prompts, and then finds it again in other frames near its previous position.
 
     Args:
         is_quick: whether a small object is followed at :data:`_QUICK_SIDE`.
@@ -77,7 +77,7 @@ class NetworkSeeker:
         self._parse = parse
 
     def pick(self, image: np.ndarray, prompts: Sequence[Prompt]) -> Sighting:
-        """Find the object that the prompts of one frame name."""
+        """Find the object that the prompts of one frame select."""
         shape = image.shape
         boxes = [prompt.box(shape) for prompt in prompts if prompt.is_box]
         points = [prompt for prompt in prompts if not prompt.is_box]
@@ -89,7 +89,7 @@ class NetworkSeeker:
         if not boxes:
             return Sighting(nowhere(shape))
 
-        def look(box: Box) -> tuple[Box, Encoded, Proposal, list[Point]]:
+        def segment(box: Box) -> tuple[Box, Encoded, Proposal, list[Point]]:
             window = window_around(box, shape)
             share = window.width * window.height / (shape[0] * shape[1])
             side = [_QUICK_SIDE] if self._is_quick and share < _MAX_QUICK_AREA else []
@@ -98,26 +98,26 @@ class NetworkSeeker:
             (first,) = self._sam.propose(encoded, box_corners(box, window) + inside)
             # A second pass with the first mask's memory makes it as complete as the masks of later frames.
             again = self._sam.propose(encoded, memories=[self._sam.remember(encoded, first)])
-            seen = [p for p in again if _is_seen(p) and _holds(p, *inside)]
-            return window, encoded, best_proposal(seen or [first]), inside
+            visible = [p for p in again if _is_visible(p) and _contains(p, *inside)]
+            return window, encoded, best_proposal(visible or [first]), inside
 
         box = reduce(Box.union, boxes + adding)
-        window, encoded, best, inside = look(box)
+        window, encoded, best, inside = segment(box)
         if adding and _is_cut_off(best, window, shape):  # the box has missed a head or a tail
             found = bounds(paste_window(best.logits, window, shape))
-            window, encoded, best, inside = look(box.union(found or box))
+            window, encoded, best, inside = segment(box.union(found or box))
         is_doubtful = best.quality < MIN_MEMORY_QUALITY and not adding
         if is_doubtful and (tight := self._figure_in(box, image)):
             return self.pick(image, [tight, *points])
         for point in points:
-            if point.adds and not _holds(best, _click_of(point, window, shape)):
+            if point.adds and not _contains(best, _click_of(point, window, shape)):
                 best = self._apply_point(best, encoded, point, window, shape)
-        if not _holds(best, *inside):
+        if not _contains(best, *inside):
             return Sighting(nowhere(shape))
         for point in points:
             if not point.adds:
                 best = self._apply_point(best, encoded, point, window, shape)
-        if not _is_seen(best):
+        if not _is_visible(best):
             return Sighting(nowhere(shape))
         return Sighting(paste_window(best.logits, window, shape), self._sam.remember(encoded, best))
 
@@ -128,28 +128,28 @@ class NetworkSeeker:
         memories: Sequence[np.ndarray],
         prompts: Sequence[Prompt],
     ) -> Sighting:
-        """Find the object again, near the logits ``guess`` or else anywhere. If it is lost, prompts name it anew."""
+        """Find the object again, near the logits ``guess`` or else anywhere. If it is lost, prompts select it anew."""
         shape = image.shape
 
-        def look(window: Box) -> tuple[Box, Encoded, Proposal]:
+        def segment(window: Box) -> tuple[Box, Encoded, Proposal]:
             encoded = self._sam.encode(crop(image, window), self._sam.side_of(memories[0]))
             return window, encoded, best_proposal(self._sam.propose(encoded, [], memories))
 
         expected = bounds(guess)
         if expected:
             expected = reduce(Box.union, [prompt.box(shape) for prompt in prompts], expected)
-        window, encoded, best = look(window_around(expected or full_box(shape), shape))
-        if not _is_seen(best) and window != full_box(shape):
-            window, encoded, best = look(full_box(shape))
-        seen = bounds(paste_window(best.logits, window, shape))
-        if not _is_seen(best) or seen is None:
+        window, encoded, best = segment(window_around(expected or full_box(shape), shape))
+        if not _is_visible(best) and window != full_box(shape):
+            window, encoded, best = segment(full_box(shape))
+        found_box = bounds(paste_window(best.logits, window, shape))
+        if not _is_visible(best) or found_box is None:
             return self.pick(image, prompts) if prompts else Sighting(nowhere(shape))
-        better = window_around(seen, shape)
+        better = window_around(found_box, shape)
         is_small = 3 * better.width * better.height < shape[0] * shape[1]
         is_far = is_small and window == full_box(shape) and not prompts
         if is_far or _is_cut_off(best, window, shape):
-            again = look(better if is_far else better.union(window))
-            if _is_seen(again[2]):
+            again = segment(better if is_far else better.union(window))
+            if _is_visible(again[2]):
                 window, encoded, best = again
         for point in prompts:
             best = self._apply_point(best, encoded, point, window, shape)
@@ -174,7 +174,7 @@ class NetworkSeeker:
         clicked = _click_of(point, window, shape)
         proposals = self._sam.propose(encoded, [clicked])
         if point.adds:
-            proposals = [p for p in proposals if _holds(p, clicked)] or proposals
+            proposals = [p for p in proposals if _contains(p, clicked)] or proposals
             return replace(mask, logits=np.maximum(mask.logits, best_proposal(proposals).logits))
         parts = [part for part in proposals if overlap(part.logits, mask.logits) < SAME_OBJECT_IOU]
         with_rim = cv2.dilate(best_proposal(parts or proposals).logits, np.ones((3, 3), np.uint8))
@@ -206,7 +206,7 @@ class NetworkSeeker:
         figure = boxed(around)
         is_same = overlap(stretch(figure.logits, shape), parsed) > SAME_OBJECT_IOU
         is_sure = figure.quality > (MIN_MEMORY_QUALITY if is_same else _CROWD_QUALITY)
-        if is_sure and is_figure(figure) and _holds(figure, *clicked):
+        if is_sure and is_figure(figure) and _contains(figure, *clicked):
             return _largest_box([figure], shape)
         # The parser sees a crowd. A loose box around a piece of one figure gets more of it.
         piece = _largest_box(proposals, shape) or point
@@ -229,9 +229,9 @@ def _likely_objects(proposals: list[Proposal], is_scenery: bool) -> list[Proposa
     border = _MAX_SCENERY_BORDER if is_scenery else _MAX_BORDER
     if best.quality > _DISTINCT_QUALITY and (best.logits > 0).mean() < _MAX_CORNER_AREA:
         border = max(border, _MAX_CORNER_BORDER)
-    if _at_border(best) > border or (is_scenery and best.quality < _CONVINCING_QUALITY):
+    if _border_coverage(best) > border or (is_scenery and best.quality < _CONVINCING_QUALITY):
         return []
-    return [p for p in proposals if _at_border(p) <= border and 2 * p.quality >= best.quality]
+    return [p for p in proposals if _border_coverage(p) <= border and 2 * p.quality >= best.quality]
 
 
 def _largest_box(proposals: list[Proposal], shape: tuple[int, ...]) -> Box | None:
@@ -243,7 +243,7 @@ def _largest_box(proposals: list[Proposal], shape: tuple[int, ...]) -> Box | Non
     return bounds(np.any(pieces(mask, SPECK_SHARE) or [mask], 0))
 
 
-def _at_border(proposal: Proposal) -> float:
+def _border_coverage(proposal: Proposal) -> float:
     """Return the share of the image's border that a mask covers."""
     mask = proposal.logits > 0
     return float(np.mean([mask[1], mask[-2], mask[:, 1], mask[:, -2]]))
@@ -253,17 +253,17 @@ def best_proposal(proposals: list[Proposal]) -> Proposal:
     return max(proposals, key=lambda proposal: proposal.quality)
 
 
-def _holds(proposal: Proposal, *points: Point) -> bool:
+def _contains(proposal: Proposal, *points: Point) -> bool:
     shape = proposal.logits.shape
     return all(crop(proposal.logits, Prompt(0, x, y).box(shape)).max() > 0 for x, y, _ in points)
 
 
-def _is_seen(proposal: Proposal) -> bool:
+def _is_visible(proposal: Proposal) -> bool:
     return proposal.quality > 0 and proposal.logits.max() > 0
 
 
 def _is_cut_off(proposal: Proposal, window: Box, shape: tuple[int, ...]) -> bool:
-    """Check whether a mask touches a side of its window that is not the frame's."""
+    """Check whether a mask touches a side of its window that is not the frame's border."""
     mask = proposal.logits > 0
     edges = mask[:, 0], mask[:, -1], mask[0], mask[-1]
     sides = zip(edges, window.inner_edges((shape[0], shape[1])), strict=True)

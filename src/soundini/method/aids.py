@@ -10,16 +10,16 @@ from soundini.method.space import Space
 
 
 class Aids:
-    """The hooks of the loop, each of which does what the paper does. A subclass overrides some of them.
+    """The hooks of the loop. The defaults follow the paper, and a subclass overrides some of them.
 
-    ``i`` counts the steps from 0, and ``t`` is the timestep. ``x`` and ``x_hat`` are latents if the prior samples those.
+    ``i`` is the step index and ``t`` the timestep. ``x`` (noisy) and ``x_hat`` (predicted clean) are frames or latents.
     """
 
     def __init__(self, space: Space, seed: int) -> None:
         self.space, self.seed = space, seed
 
     def noise(self, stream: int) -> Tensor:
-        """Draw the noise with a given number. All frames share stream 0, from which sampling starts."""
+        """Draw the noise numbered ``stream``. Stream 0 is the initial noise, and is the same for all frames."""
         like = self.space.source
         return frame_noise(self.seed, stream, range(len(like)), like, shares_start=True)
 
@@ -44,7 +44,7 @@ class Aids:
     def gradient(
         self, loss: Loss, context: GuidanceContext, x: Tensor, i: int
     ) -> tuple[Tensor, dict[str, Tensor]]:
-        """Return ∇L with respect to x_t, through the prior, and what the loss reports."""
+        """Return ∇L with respect to x_t, backpropagated through the diffusion model, and the individual losses."""
         total, losses = loss(context)
         return torch.autograd.grad(total, x)[0], losses
 
@@ -53,5 +53,5 @@ class Aids:
         return x_hat
 
     def before_step(self, x_hat: Tensor, i: int) -> Tensor:
-        """Change x̂ for the step alone."""
+        """Change x̂ for the sampling step only, without affecting the preview."""
         return x_hat

@@ -14,14 +14,14 @@ from soundini.method.flow import FlowPairs
 class GuidanceContext:
     """The state of a sampling step that guidance terms see.
 
-    The gradient with respect to ``x`` passes through ``pred_xstart`` and ``x_in``. With a prior of latents, all three are the
-    decoded prediction.
+    The gradient with respect to ``x`` passes through ``pred_xstart`` and ``x_in``. With a latent diffusion model, all three
+    are the decoded prediction.
 
     Args:
         x_in: the input of the image encoder. In the paper it is sqrt(1 - abar) pred_xstart + (1 - sqrt(1 - abar)) x_t.
         generator: random generator for the augmentations of this step.
-        guided: the frames that the image encoder sees in this step, or None for all.
-        pairs: the flow that the edit follows, if an aid of the pipeline has set one.
+        guided: indices of the frames that the image encoder sees in this step, or None for all.
+        pairs: the optical flow between neighbouring frames, if the pipeline has supplied it.
 
     Shape:
         ``x``, ``pred_xstart``, ``x_in``: ``[T, 3, H, W]``.
@@ -68,4 +68,4 @@ class GuidanceTerm(Protocol):
 
 
 Loss = Callable[[GuidanceContext], tuple[Tensor, dict[str, Tensor]]]
-"""Computes the number that a step descends, and the tensors that it reports by their names."""
+"""Returns the scalar loss to minimise, and the individual losses by name, for reporting."""

@@ -9,7 +9,7 @@ if TYPE_CHECKING:
 
 
 class EmbedsImages(Protocol):
-    """A space that images can be embedded in.
+    """An image encoder.
 
     Attributes:
         image_size: side in pixels of the images for :meth:`embed_images`.

@@ -13,7 +13,7 @@ def resized(images: Tensor, size: tuple[int, int]) -> Tensor:
 
 
 def blurred(images: Tensor, sigma: float) -> Tensor:
-    """Blur ``[T, C, H, W]`` with a Gaussian of any width, which ends at the border."""
+    """Blur ``[T, C, H, W]`` with a Gaussian of any width, truncated and renormalised at the border."""
 
     def weights(length: int) -> Tensor:
         positions = torch.arange(length, device=images.device, dtype=images.dtype)

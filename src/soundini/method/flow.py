@@ -47,7 +47,7 @@ class FlowEstimator(Protocol):
 
 @runtime_checkable
 class EstimatesNeighbours(FlowEstimator, Protocol):
-    """An estimator that is faster for all neighbours of a window together than for one pair after the other."""
+    """An estimator that is faster on all neighbouring frames of a window at once than on one pair at a time."""
 
     def between_neighbours(self, frames: Tensor, batch_size: int) -> tuple[Tensor, Tensor]:
         """Estimate the forward and backward flow, ``[T-1, 2, H, W]`` each, of frames ``[T, 3, H, W]``."""
@@ -78,7 +78,7 @@ class FlowPairs:
 
     @classmethod
     def still(cls, visible: Tensor) -> FlowPairs:
-        """Make pairs between which nothing moves, given what is visible in both frames of each."""
+        """Make pairs with zero flow, given the pixels that are visible in both frames of each pair."""
         flow = torch.zeros_like(visible).expand(-1, 2, -1, -1)
         return cls(flow, flow, visible, visible)
 
@@ -101,11 +101,11 @@ class FlowPairs:
         )
 
     def shots(self) -> Tensor:
-        """Return the number of each frame's shot, ``[T]``. A fully occluded pair counts as a cut."""
+        """Return the shot index of each frame, ``[T]``. A fully occluded pair is treated as a cut."""
         return torch.nn.functional.pad((self.visible_fwd.amax((1, 2, 3)) == 0).cumsum(0), (1, 0))
 
     def directions(self) -> tuple[tuple[Tensor, Tensor, slice, slice], ...]:
-        """Return for each direction its flow, its visibility, and the slices of the frames that it leads from and to."""
+        """Return for each direction its flow, its visibility, and the slices that select its source and target frames."""
         earlier = slice(None, -1)
         later = slice(1, None)
         return (

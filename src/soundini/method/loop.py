@@ -1,6 +1,6 @@
-"""The loop of Soundini (arXiv 2304.06818): all frames are denoised together, and the gradient of a loss moves each step.
+"""The loop of Soundini (arXiv 2304.06818): all frames are denoised together, and the gradient of a loss guides each step.
 
-x_t are the noisy frames at timestep t, x̂ are the clean frames that the prior predicts from them, and m is the mask.
+The *prior* is the diffusion model. x_t are the noisy frames at timestep t, x̂ the predicted clean frames, and m the mask.
 """
 
 import math
@@ -37,17 +37,17 @@ def denoise(
     """Noise the frames, and denoise their masked region under the guidance of a loss.
 
     Args:
-        loss: given a :class:`GuidanceContext`, returns the number to descend, and tensors to report by their names.
+        loss: given a :class:`GuidanceContext`, returns the scalar to minimise, and named tensors to report.
         mask: 1 is edited, and 0 stays as it is.
-        timesteps: those of the prior's schedule to visit, in any order. Sampling starts at the noisiest.
+        timesteps: the timesteps of the prior's schedule to visit, in any order. Sampling starts at the noisiest.
         method: the kind of step, which is ``ddpm``, ``ddim`` or ``lcm``.
         eta: the share of fresh noise in a step of ``ddim``.
-        make_aids: makes the aids, from what is sampled and the seed. The default gives none, as in the paper.
-        state: the ``state`` of a finished step, after which to go on.
+        make_aids: builds the loop's hooks from the :class:`Space` and the seed. The default adds nothing to the paper's method.
+        state: the ``state`` of a finished step, from which to resume.
 
     Yields:
-        each finished step, with its timestep ``t``, the predicted clean frames ``pred_xstart``, and the means of what the
-        loss reports as ``diagnostics``. The ``x`` of the last step holds the edited frames.
+        each finished step, with its timestep ``t``, the predicted clean frames ``pred_xstart``, and the means of the
+        reported losses as ``diagnostics``. The ``x`` of the last step holds the edited frames.
 
     Shape:
         ``source``: ``[N, 3, H, W]`` in [-1, 1]; ``mask``: ``[N, 1, H, W]``.
@@ -82,9 +82,9 @@ def denoise(
 def _guide(
     space: Space, loss: Loss, aids: Aids, x: Tensor, x_hat: Tensor, t: int, i: int
 ) -> tuple[Tensor, dict[str, Tensor], Tensor]:
-    """Return −∇L with respect to x_t, the mean of each loss, and x̂ as the frames that the losses have seen."""
+    """Return −∇L with respect to x_t, the mean of each loss, and x̂ decoded to frames."""
     schedule, frames = space.prior.schedule, space.for_losses(x_hat)
-    x_t = frames if space.prior.is_latent else x  # no frames belong to a noisy latent
+    x_t = frames if space.prior.is_latent else x  # a noisy latent is not decoded
     # f_v sees √(1 − ᾱ_t) x̂ + (1 − √(1 − ᾱ_t)) x_t
     sigma = math.sqrt(1 - schedule.abar(t))
     x_in = sigma * frames + (1 - sigma) * x_t

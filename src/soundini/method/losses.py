@@ -19,7 +19,7 @@ EstimatePairs = Callable[[Tensor], FlowPairs]
 
 
 class SoundGuidance:
-    """The loss L_SG = d_cos(f_v(x_in · m), f_s(s)), averaged over the views.
+    """The loss L_SG = d_cos(f_v(x_in · m), f_s(s)), averaged over the augmented crops.
 
     Shape:
         ``sound_embeds``: ``[T, D]``; calls return ``[T]`` in [0, 2].
@@ -41,7 +41,7 @@ class DirectionalSoundGuidance:
     Pairs of frames whose sound does not change, or hardly, have no meaningful direction and are ignored.
 
     Args:
-        min_change: ignore pairs with a dz of this length or less, 0 to 2. Rounding errors of unit embeddings are about 1e-7.
+        min_change: ignore pairs whose dz has at most this length, in [0, 2]. Rounding errors of unit embeddings are about 1e-7.
 
     Shape:
         ``sound_embeds``: ``[T, D]``; calls return ``[T]``. Each frame gets half of the loss of each of its pairs.
@@ -63,7 +63,7 @@ class DirectionalSoundGuidance:
         image_change = self.embeddings(context).diff(dim=1)
         similarity = F.cosine_similarity(image_change, self.change.expand_as(image_change), dim=-1)
         per_pair = (1 - similarity).mean(0) * self.active
-        if context.pairs is not None:  # frames on two sides of a cut are no pair
+        if context.pairs is not None:  # ignore pairs that span a cut
             shots = context.pairs.shots()[context.guided or slice(None)]
             per_pair = per_pair * (shots.diff() == 0)
         return pairs_to_frames(per_pair)

@@ -1,4 +1,4 @@
-"""Gaussian noise that depends only on a seed, a frame's number and a *stream*, which numbers the draws of one run.
+"""Gaussian noise that depends only on a seed, a frame's number and a *stream*: the index of the draw within a run.
 
 A frame therefore gets the same noise in any window, in any batch, and on any device.
 """
@@ -25,7 +25,7 @@ def frame_noise(
     """Draw noise of the shape and on the device of ``like``, given the number of each frame in the video.
 
     Args:
-        shares_start: whether all frames get the same stream 0, from which sampling starts, as in the authors' code.
+        shares_start: whether all frames get the same initial noise (stream 0), as in the authors' code.
     """
     numbers = [0] * len(frames) if shares_start and stream == 0 else frames
     return torch.stack([gaussian(seed, stream, i, like.shape[1:], like.device) for i in numbers])

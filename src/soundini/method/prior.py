@@ -18,7 +18,7 @@ PredictionType = Literal["epsilon", "v_prediction", "sample"]
 ClassLabel = int | Literal["random"]
 """Label for a class-conditional model: the same at every step, or a random one for each step."""
 Phrases = Mapping[str, float]
-"""The share of each phrase in what a frame is to show."""
+"""The text prompts of one frame, each with its weight."""
 
 
 class RefusedError(ModelError):
@@ -40,13 +40,13 @@ class Prediction:
 
 
 class Prior(nn.Module, ABC):
-    """A diffusion model of images. Only :meth:`output` has to be written.
+    """A diffusion model of images. A subclass must implement only :meth:`output`.
 
-    A latent model also overrides :meth:`encode` and :meth:`decode`, and one that reads text :meth:`read`. On a file, a
-    latent model gets the gentle guidance of Stable Diffusion in each setting that still has the value of the preset.
+    A latent model also overrides :meth:`encode` and :meth:`decode`, and a text-conditioned model overrides :meth:`read`.
+    When a file is edited with a latent model, settings left at the preset's value change to Stable Diffusion's gentler guidance.
 
     Args:
-        schedule: the noise schedule of its training, or the ``config`` of its scheduler in diffusers.
+        schedule: the noise schedule that the model was trained with, or the ``config`` of its diffusers scheduler.
         prediction_type: what the network predicts: the noise, v, or the clean ``sample``.
         stride: height and width of frames must be multiples of this.
     """
@@ -56,11 +56,11 @@ class Prior(nn.Module, ABC):
     clip_xstart = False
     num_classes: int | None = None
     condition_dim: int | None = None
-    """Length of the sound embeddings that it takes as its condition, if it takes any."""
+    """Dimension of the sound embeddings that the model is conditioned on, or None."""
     cfg_scale = 1.0
     """The scale of classifier-free guidance, which the pipeline sets for a prior that reads text."""
     is_checked = False
-    """Whether its frames may be shown only after :meth:`check`."""
+    """Whether the model's frames must pass :meth:`check` before they are shown."""
 
     def __init__(
         self,
@@ -81,15 +81,15 @@ class Prior(nn.Module, ABC):
     def output(
         self, x: Tensor, t: int, condition: Tensor | None = None, seen: Tensor | None = None
     ) -> Tensor:
-        """Run the network on noisy frames or latents ``[T, C, h, w]``, and return as many, in float32.
+        """Run the network on noisy frames or latents ``[T, C, h, w]``, and return its raw output in float32.
 
         Args:
-            condition: from :meth:`read`, or None.
-            seen: from :meth:`see` if ``sees_source`` is true, or None.
+            condition: the text embeddings from :meth:`read`, or None.
+            seen: the extra input channels from :meth:`see` if ``sees_source`` is true, or None.
         """
 
     def encode(self, frames: Tensor) -> Tensor:
-        """Turn frames ``[T, 3, H, W]`` in [-1, 1] into what is sampled."""
+        """Encode frames ``[T, 3, H, W]`` in [-1, 1] into latents. A pixel-space model returns them unchanged."""
         return frames
 
     def decode(self, latents: Tensor) -> Tensor:
@@ -97,22 +97,22 @@ class Prior(nn.Module, ABC):
         return latents
 
     def sketch(self, latents: Tensor) -> Tensor:
-        """Decode for the losses, which may be rougher and cheaper than :meth:`decode`."""
+        """Decode latents for the losses and for previews. This may be a cheap approximation of :meth:`decode`."""
         return self.decode(latents)
 
     def read(self, phrases: Sequence[Phrases]) -> Tensor | None:
-        """Return the condition of each frame from its phrases and their shares, or None if it reads no text."""
+        """Encode the weighted text prompts of each frame as its condition. Return None if the model takes no text."""
         return None
 
     def see(self, source: Tensor, mask: Tensor) -> Tensor:
-        """Return what the network is shown of the source frames and their masks."""
+        """Build the extra input channels of an inpainting model from the source frames and their masks."""
         return torch.cat([source, mask], 1)
 
     def check(self, frames: Tensor) -> None:
-        """Raise an error for finished frames that must not be shown."""
+        """Run the safety checker, and raise an error for finished frames that must not be shown."""
 
     def set_up(self, recipe: Any) -> None:
-        """Take the ``Recipe`` of an edit before each of its windows. :func:`denoise` does not call this."""
+        """Receive the ``Recipe`` of an edit before each window of frames is sampled. :func:`denoise` does not call this."""
 
     def timesteps(self, steps: int, start: int, last: int = 0) -> list[int]:
         """Choose up to ``steps`` timesteps from ``last`` to below ``start``, ascending."""
@@ -133,7 +133,7 @@ class Prior(nn.Module, ABC):
     def class_labels(
         self, count: int, t: int, label: ClassLabel = "random", seed: int = 0
     ) -> Tensor | None:
-        """Choose class labels for frames, or return None for no classes.
+        """Choose class labels for frames, or return None if the model is not class-conditional.
 
         A random label depends only on the seed and the timestep, so all frames of a step share it.
         """

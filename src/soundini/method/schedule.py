@@ -12,7 +12,7 @@ CLEAN = -1
 _MAX_TIMESTEPS = 100_000
 """Published schedules have 1,000."""
 _NO_SIGNAL = 2.0**-40
-"""Stands for an abar of 0, by which samplers would divide."""
+"""Replaces an abar of 0, so that samplers do not divide by zero."""
 
 
 @dataclass(frozen=True)

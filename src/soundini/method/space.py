@@ -1,4 +1,4 @@
-"""Convert between frames and what a prior denoises, which is either pixels or latents."""
+"""Convert between frames and the space in which a diffusion model (the *prior*) samples: pixels or latents."""
 
 import torch
 import torch.nn.functional as F
@@ -10,14 +10,14 @@ from soundini.method.prior import Prior
 from soundini.method.schedule import CLEAN
 
 _UNCHECKED_BLUR = 1 / 16
-"""Blur of a preview that no safety checker has seen, as a share of its width."""
+"""Sigma of the blur on a preview that has not passed the safety checker, as a fraction of its width."""
 
 
 class Space:
-    """The source and the masks, as a prior samples them. For a prior of pixels, nothing is converted.
+    """The source frames and masks in the prior's sampling space. For a pixel-space prior, nothing is converted.
 
     Attributes:
-        mask: at the size of the latents, whose cell is edited if any of its pixels is.
+        mask: at the resolution of the latents. A latent position is edited if any pixel that it covers is edited.
     """
 
     def __init__(self, prior: Prior, source: Tensor, mask: Tensor) -> None:
@@ -27,16 +27,16 @@ class Space:
             self.mask = F.adaptive_max_pool2d(mask, self.source.shape[-2:])
 
     def for_losses(self, x_hat: Tensor) -> Tensor:
-        """Decode x̂. A decoder's activations are large, so the backward pass computes them again, frame by frame."""
+        """Decode x̂ for the losses. A decoder's activations are large, so each frame uses gradient checkpointing."""
         if not self.prior.is_latent:
             return x_hat
         frames = (checkpoint(self.prior.sketch, x, use_reentrant=False) for x in x_hat.split(1))
         return torch.cat([*frames])  # pyright: ignore[reportArgumentType]
 
     def restored(self, x: Tensor, eps: Tensor, t: int) -> Tensor:
-        """Return m · x + (1 − m) · the source at the noise level of x. Clean latents become frames.
+        """Return m · x + (1 − m) · the source at the noise level of x. After the last step, latents are decoded to frames.
 
-        An inpainting model of latents sees the source, and restores the background by itself until the last step.
+        A latent inpainting model gets the source as input, and restores the background by itself until the last step.
 
         Raises:
             RefusedError: the safety checker refuses the frames.

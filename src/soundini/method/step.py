@@ -1,4 +1,4 @@
-"""One step of sampling: ancestral DDPM, DDIM, or that of a consistency model.
+"""One step of sampling: ancestral DDPM, DDIM, or a latent consistency (LCM) step.
 
 A step knows nothing about sound, flow or masks. Guidance reaches it as ``Prediction.score_shift``.
 """
@@ -33,7 +33,7 @@ class SamplingStep:
 
     Args:
         index: counted from 0.
-        t: timestep at which the network was evaluated. ``x`` is at ``t_next``, and is decoded if that is the clean frame.
+        t: timestep at which the network was evaluated. ``x`` is at ``t_next``, and is decoded after the last step.
         pred_xstart: the clean frames predicted at ``t``, before guidance. They are decoded if ``x`` is a latent.
     """
 
@@ -83,7 +83,7 @@ def take_step(
 def ddpm_step(
     x: Tensor, p: Prediction, abar: float, abar_next: float, noise: Callable[[], Tensor]
 ) -> Tensor:
-    """Sample q(x_next | x_t, x_0), with a mean that guidance moves."""
+    """Sample q(x_next | x_t, x_0), with the mean shifted by the guidance."""
     beta = 1.0 - abar / abar_next
     mean = (
         math.sqrt(abar_next) * beta / (1.0 - abar) * p.pred_xstart

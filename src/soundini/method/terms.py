@@ -1,4 +1,4 @@
-"""Guidance terms that a user adds to the paper's losses, and what such a term is told about the frames."""
+"""Guidance terms that a user adds to the paper's losses, and the inputs from which such a term is built."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
@@ -20,14 +20,14 @@ class WeightedTerm:
 
 @dataclass(frozen=True)
 class WindowInputs:
-    """The frames that are sampled together, at the size of sampling, and what guides them.
+    """The frames that are sampled together, at the sampling resolution, and their guidance inputs.
 
     Args:
         indices: index of each frame in the video.
         source: the frames, in [-1, 1].
-        mask: above 0 = edit.
-        sound_embeds: target of each frame.
-        strength: level of each frame in [0, 1].
+        mask: above 0 where the frame is edited.
+        sound_embeds: the target embedding of each frame.
+        strength: the strength of the effect in each frame, in [0, 1].
         pairs: optical flow between neighbours.
 
     Shape:
@@ -49,7 +49,7 @@ UserTerm = WeightedTerm | Callable[[WindowInputs], WeightedTerm]
 def make_terms(
     terms: Sequence[UserTerm], describe: Callable[[], WindowInputs]
 ) -> list[WeightedTerm]:
-    """Call the functions among a user's terms with the result of ``describe``, which is slow and runs only if needed."""
+    """Resolve a user's terms: call each factory with the window's inputs. ``describe`` is slow, and runs only if needed."""
     made = list(terms)
     if any(map(callable, terms)):
         window = describe()

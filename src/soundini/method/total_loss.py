@@ -34,10 +34,10 @@ class SoundiniLoss:
         flow: given two batches of frames, returns the optical flow from the first to the second in pixels, ``[B, 2, H, W]``.
         perceptual: the perceptual part of L_back, such as LPIPS, or None for L1 alone.
         views: the random views of the region that the encoder sees.
-        min_change: the distance between two frames' targets up to which L_DSG ignores the pair.
+        min_change: L_DSG ignores pairs of frames whose targets are at most this far apart.
         hold_region: apply L_back inside the mask too, and fade it in, as the authors' code does.
         flow_of_source: estimate the flow once on the source, instead of on the predicted frames at every step.
-        aids_descend_flow: only report L_flow if the context has a flow, because an aid then descends it.
+        aids_descend_flow: if the context has a flow, report L_flow but detach it, because a hook of the loop then minimises it.
 
     Shape:
         ``source``: ``[N, 3, H, W]`` in [-1, 1]; ``mask``: ``[N, 1, H, W]``; ``sound_embeds``: ``[N, D]``.
@@ -70,7 +70,7 @@ class SoundiniLoss:
         self._background = BackgroundGuidance(self.source, edited, self.perceptual)
 
     def __call__(self, context: GuidanceContext) -> tuple[Tensor, dict[str, Tensor]]:
-        """Return the total loss of a step, and each unweighted loss of each frame that it sees."""
+        """Return the total loss of a step, and the unweighted per-frame losses by name."""
         T, t = context.num_timesteps, context.t
         i, guided = context.guided or slice(None), context.only_guided()
         # v_i = f_v(x̂_i · m_i), of several random views

@@ -1,6 +1,6 @@
 """Embed the edited region with the image encoder f_v, for the sound losses.
 
-The encoder sees *views*: random crops that are scaled and rotated, so that its gradient does not fit one crop alone.
+The encoder sees *views*: random crops that are scaled and rotated, so that the guidance does not overfit a single crop.
 """
 
 import math
@@ -15,14 +15,14 @@ from soundini.method.context import GuidanceContext
 from soundini.method.encoder import EmbedsImages
 from soundini.method.transfer import send
 
-_CELLS = 12
+_GRID_SIDE = 12
 """Rows and columns of the grid on which the centres of local views are chosen."""
 _OVERHANG = 0.35
-"""Share of its half side by which a shared view may reach over the border, where the frame is mirrored."""
+"""Maximum overhang of a shared view beyond the frame, as a fraction of half its side. The frame is mirrored there."""
 _MAX_COMPONENTS = 6
-"""Connected components of a mask that get views of their own."""
+"""Maximum number of a mask's connected components that get views of their own."""
 _MIN_COMPONENT_AREA = 0.01
-"""Share of the largest component's area that such a component needs."""
+"""Minimum area of such a component, relative to the largest."""
 
 
 @dataclass(frozen=True)
@@ -123,7 +123,7 @@ def local_views(
     """Crop random views around points of each frame's region, some of them mirrored.
 
     Unlike :func:`affine_views`, they show the surroundings too, and each frame may have its own. Their scale is a fraction of the
-    root of the region's area.
+    square root of the region's area.
 
     Args:
         generator: a generator on the CPU.
@@ -141,13 +141,13 @@ def local_views(
     angle = (2 * draw[1] - 1) * math.radians(config.rotation)
     mirror = torch.where(draw[2] < 0.5, -1.0, 1.0)
     # points deep inside the region are the likeliest
-    depth = F.adaptive_avg_pool2d(mask, _CELLS).flatten(1) ** 3 + 1e-12
+    depth = F.adaptive_avg_pool2d(mask, _GRID_SIDE).flatten(1) ** 3 + 1e-12
     if config.shared:
         cells = _spread_cells(depth, config.views, generator)
     else:
         cell = torch.multinomial(depth, config.views, replacement=True, generator=generator)
-        cells = torch.stack([cell % _CELLS, cell // _CELLS], -1)
-    centre = 2 * (cells + torch.rand(cells.shape, generator=generator)) / _CELLS - 1
+        cells = torch.stack([cell % _GRID_SIDE, cell // _GRID_SIDE], -1)
+    centre = 2 * (cells + torch.rand(cells.shape, generator=generator)) / _GRID_SIDE - 1
     if config.shared:
         centroids = _centroids(depth)
         centre = centre[largest] + (centroids - centroids[largest])[:, None]
@@ -164,23 +164,23 @@ def local_views(
     views = F.grid_sample(
         images, grids.view(count, -1, size, 2), padding_mode="reflection", align_corners=False
     )
-    # An image encoder's gradient has a pattern of single pixels, which would be woven into the frame.
+    # Blur only the gradient. An image encoder's gradient has a pixel-level pattern, which would be imprinted on the frame.
     views = views.unflatten(2, (config.views, size)).permute(2, 0, 1, 3, 4).flatten(0, 1)
     smooth = F.avg_pool2d(F.pad(views, (0, 1, 0, 1), mode="replicate"), 2, 1)
     return (smooth + (views - smooth).detach()).unflatten(0, (config.views, count))
 
 
 def _spread_cells(weights: Tensor, views: int, generator: torch.Generator) -> Tensor:
-    """Draw a cell for each view, from bands of columns with equal weight: ``[T, cells]`` -> column and row, ``[T, views, 2]``."""
-    totals = weights.unflatten(1, (_CELLS, _CELLS)).mT.flatten(1).double().cumsum(1)
+    """Draw a grid cell for each view, stratified from left to right: ``[T, cells]`` -> column and row, ``[T, views, 2]``."""
+    totals = weights.unflatten(1, (_GRID_SIDE, _GRID_SIDE)).mT.flatten(1).double().cumsum(1)
     shares = (torch.arange(views) + torch.rand(len(weights), views, generator=generator)) / views
-    cell = torch.searchsorted(totals, shares * totals[:, -1:]).clamp(max=_CELLS**2 - 1)
-    return torch.stack([cell // _CELLS, cell % _CELLS], -1)
+    cell = torch.searchsorted(totals, shares * totals[:, -1:]).clamp(max=_GRID_SIDE**2 - 1)
+    return torch.stack([cell // _GRID_SIDE, cell % _GRID_SIDE], -1)
 
 
 def _centroids(weights: Tensor) -> Tensor:
     """Return the x and y in [-1, 1] of the centre of weights on the grid of cells: ``[T, cells]`` -> ``[T, 2]``."""
-    places = (2 * torch.arange(_CELLS) + 1) / _CELLS - 1
+    places = (2 * torch.arange(_GRID_SIDE) + 1) / _GRID_SIDE - 1
     return F.normalize(weights, p=1, dim=1) @ torch.cartesian_prod(places, places).flip(1)
 
 
@@ -210,7 +210,7 @@ class RegionEmbeddings:
         return self.encoder.embed_images(views.flatten(0, 1)).unflatten(0, views.shape[:2])
 
     def _cut_local_views(self, frames: Tensor, generator: torch.Generator) -> Tensor:
-        """Give each component of the mask views of its own size, and about the same gradient for a pixel."""
+        """Crop views from each component of the mask at its own scale, and roughly equalise their gradients per pixel."""
         largest, *others = self._components
         views = [local_views(frames, largest, self._size, self.config, generator)]
         fewer = replace(self.config, views=math.ceil(self.config.views / 2))
@@ -235,7 +235,7 @@ def _split_components(mask: Tensor) -> list[Tensor]:
 
 
 def mask_region(mask: Tensor) -> tuple[float, float, float, float]:
-    """Return the left, top, right and bottom of a window's masks, in pixels: where they exceed 0.5, or else 0."""
+    """Return the bounding box of all masks above 0.5, or failing that above 0: left, top, right and bottom in pixels."""
     covered = mask.amax((0, 1)) > 0.5
     if not bool(covered.any()):
         covered = mask.amax((0, 1)) > 0

@@ -82,8 +82,7 @@ def occlusion(flow: Tensor, flow_back: Tensor) -> Tensor:
     ``|f(p) + b(p + f(p))|^2 < 0.01 (|f(p)|^2 + |b(p + f(p))|^2) + 0.5``. Pixels with a non-finite flow count as occluded.
 
     Shape:
-        ``flow``, ``flow_back``: ``[B, 2, H, W]``; returns ``[B, 1, H, W]``, 1 for occluded pixels of the first frame, otherwise
-        0.
+        ``flow``, ``flow_back``: ``[B, 2, H, W]``; returns ``[B, 1, H, W]``, 1 for occluded pixels of the first frame, else 0.
     """
     forward = flow.float()
     back = warp(flow_back.float(), forward)

@@ -1,4 +1,4 @@
-"""Response curves, which turn the amount of a scene into the amount that an effect draws.
+"""Response curves, which map ``scene.amount`` to the strength at which an effect is drawn.
 
 ``scene.amount`` follows the loudness of the sound, from 0 to 1. Weather or darkness that followed it directly would pump with
 every swing of the sound, and a burst would end as soon as its bang is over.
@@ -10,17 +10,17 @@ FULL_DARKNESS_AMOUNT = 0.75
 
 
 def weather_amount(amount: float) -> float:
-    """Flatten an amount, so that weather does not come and go with every gust."""
+    """Compress an amount, so that weather does not come and go with every gust."""
     return amount**0.72 * min(1.0, 8 * amount)
 
 
 def fast_rising_amount(amount: float) -> float:
-    """Return an amount that is nearly full as soon as a sound begins, and changes little while the sound lasts."""
+    """Map an amount so that it is nearly full as soon as a sound begins, and changes little while the sound lasts."""
     return amount**0.4 * min(1.0, 8 * amount)
 
 
 def darkness_amount(amount: float) -> float:
-    """Return an amount that is full early, so that a night stays dark while a loud sound wavers."""
+    """Map an amount so that it saturates early, which keeps a night dark while a loud sound wavers."""
     return min(1.0, amount / FULL_DARKNESS_AMOUNT)
 
 
@@ -32,5 +32,5 @@ def peak_amount(scene: Scene) -> float:
 
 
 def recent_onsets(scene: Scene, seconds: float) -> list[Moment]:
-    """Return the current moment as seen from each onset of the last few seconds, the oldest onset first."""
+    """Return a ``Moment`` for each onset of the last ``seconds``, oldest first. Its ``age`` is measured from that onset."""
     return [each for each in (*scene.moment.earlier, scene.moment) if each.age < seconds]

@@ -1,4 +1,4 @@
-"""A seamless texture of round billows upon billows, like a cauliflower.
+"""A seamless texture of round billows at several scales, like a cauliflower.
 
 Smoke, dust, storm clouds and fireballs add it to their coarse shapes as fine detail.
 """
@@ -11,27 +11,27 @@ import numpy as np
 from soundini.base.pixels import read, wrap
 
 BILLOW_TILE = 512  # pixels along each side
-BILLOW_SPACINGS = (46, 21, 10, 5)  # pixels between the billows of each size
-DISTORTION_PIXELS = 1.0  # standard deviation by which billows are bent out of shape
+BILLOW_SPACINGS = (46, 21, 10, 5)  # pixels between neighbouring billows, at each scale
+DISTORTION_PIXELS = 1.0  # standard deviation of the warp that makes billows irregular
 
 
 def take_billows(rows: np.ndarray, columns: np.ndarray) -> np.ndarray:
-    """Return all fields of the texture at whole rows ``[R]`` and columns ``[W]``: ``[5, R, W]``."""
+    """Return all channels of the texture at integer rows ``[R]`` and columns ``[W]``: ``[5, R, W]``."""
     return _billow_texture().take(rows % BILLOW_TILE, 1).take(columns % BILLOW_TILE, 2)
 
 
 def read_billows(rows: np.ndarray, columns: np.ndarray, *fields: int) -> list[np.ndarray]:
-    """Interpolate the fields with some indices at any rows and columns."""
+    """Interpolate the channels with the indices ``fields`` at fractional rows and columns."""
     rows, columns = wrap(rows, BILLOW_TILE), wrap(columns, BILLOW_TILE)
     return [read(_billow_texture()[each], rows, columns, tiled=True) for each in fields]
 
 
 @cache
 def _billow_texture() -> np.ndarray:
-    """Return the texture as five fields.
+    """Generate the texture, which has five channels.
 
     0 is the height of the billows, 1 the light from above on them, and 2 wisps of soot. These three have a mean of 0 and a
-    standard deviation of 1. Fields 3 and 4 are the slopes of the height, down and right.
+    standard deviation of 1. Channels 3 and 4 are the slopes of the height, down and right.
     """
     rng = np.random.default_rng(0)
     height = np.zeros((BILLOW_TILE, BILLOW_TILE), np.float32)

@@ -1,6 +1,6 @@
 """Geometric distortions of a frame: camera shake, zoom, refraction, ripples, and plants that bend in the wind.
 
-:class:`~soundini.kit.Canvas` offers them to effects. A *unit* is a pixel of a frame that is 540 pixels high. Shaking a detailed
+:class:`~soundini.kit.Canvas` exposes them to effects. A *unit* is a pixel of a frame that is 540 pixels high. Shaking a detailed
 frame changes the luminance of large areas, so fast shakes are limited like flashes (WCAG 2.3.1).
 """
 
@@ -13,13 +13,13 @@ from soundini.base.pixels import blur, grey, smoothstep
 from soundini.kit.scene import Scene
 
 GUST_SPEED = 450.0  # units per second at which gusts cross the frame
-MAX_STRETCH = 0.2  # fraction by which bending may stretch a frame without smearing it
-FULL_BEND_HEIGHT = 0.25  # frame heights from which plants bend by the whole distance
-SHAKE_SECONDS = 0.06  # from one random position of the camera to the next
-ROLL_SECONDS = 0.11  # from one random angle to the next
-SWAY_SECONDS = 0.22  # for both, where shaking would flash: under three flashes a second
-SAFE_LUMINANCE_SWING = 0.07  # to either side; a flash needs 0.1 from one side to the other
-GRACE_SECONDS = 0.2  # after an onset, which are too short for three flashes
+MAX_STRETCH = 0.2  # maximum local stretch of the frame by bending; more would smear it
+FULL_BEND_HEIGHT = 0.25  # plants at least this tall (frame heights) bend by the full distance
+SHAKE_SECONDS = 0.06  # interval between the camera's random positions
+ROLL_SECONDS = 0.11  # interval between its random angles
+SWAY_SECONDS = 0.22  # replaces both where shaking would flash: under three flashes a second
+SAFE_LUMINANCE_SWING = 0.07  # maximum amplitude; a flash needs 0.1 from peak to peak
+GRACE_SECONDS = 0.2  # the limit ignores this time after an onset: too short for three flashes
 ZOOM_BLUR_PASSES = 3  # each doubles the number of averaged copies
 DISPERSION = 0.14  # fraction by which blue is refracted more than green, and green more than red
 
@@ -41,10 +41,10 @@ class CameraMove:
     def shake(
         self, scene: Scene, image: np.ndarray, pixels: float, roll: float, fade: float | None
     ) -> None:
-        """Add as much of a fast shake as is possible without flashing, and the rest as a slow sway."""
+        """Add a shake, split into the largest fast part that does not flash and a slow sway for the rest."""
         decay = np.exp(-GRACE_SECONDS / fade) if fade else 1
-        reach = decay * (abs(pixels) + np.radians(abs(roll)) * max(scene.size) / 3)
-        swing = float(reach * _steepest_luminance_slope(image))
+        amplitude = decay * (abs(pixels) + np.radians(abs(roll)) * max(scene.size) / 3)
+        swing = float(amplitude * _steepest_luminance_slope(image))
         fast_share = SAFE_LUMINANCE_SWING / max(SAFE_LUMINANCE_SWING, swing)
         for share, min_period in ((fast_share, 0), (1 - fast_share, SWAY_SECONDS)):
             jitter = _jitter(scene, "shake", max(SHAKE_SECONDS, min_period), fade)
@@ -53,7 +53,7 @@ class CameraMove:
             self.roll += share * roll * jitter[0]
 
     def apply(self, image: np.ndarray) -> np.ndarray:
-        """Return the moved image, mirrored beyond its border."""
+        """Return the image with the camera's motion applied. The border is padded by reflection."""
         height, width = image.shape[:2]
         matrix = cv2.getRotationMatrix2D((width / 2, height / 2), self.roll, 1) @ self.zoom
         matrix[:, 2] += self.shift
@@ -64,12 +64,12 @@ class CameraMove:
 
 
 def warp(image: np.ndarray, rows: np.ndarray, columns: np.ndarray) -> np.ndarray:
-    """Sample an image at rows and columns, mirrored beyond its border."""
+    """Sample an image at the given rows and columns. The border is padded by reflection."""
     return cv2.remap(image, columns, rows, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT)
 
 
 def _steepest_luminance_slope(image: np.ndarray) -> float:
-    """Return the most by which a shift of one pixel changes the luminance of an area of a sixth of each side."""
+    """Return the maximum change of luminance per pixel of shift, over windows of a sixth of the frame's sides."""
     small = cv2.resize(image, (96, 96)).clip(0, 1)
     areas = cv2.blur(grey(small**2.2), (16, 16))[8:-7:4, 8:-7:4]
     return float(np.hypot(*np.gradient(areas, *np.divide(image.shape[:2], 24))).max())
@@ -89,7 +89,7 @@ def zoom_matrix(growth: float, row: float, column: float) -> np.ndarray:
 
 
 def zoom_blur(image: np.ndarray, growth: float, row: float, column: float) -> np.ndarray:
-    """Blur an image as if it grew by a fraction around a point while the shutter is open."""
+    """Apply the motion blur of a zoom by the fraction ``growth`` around a point."""
     blurred = cv2.convertScaleAbs(image, alpha=255)
     for halving in range(1, ZOOM_BLUR_PASSES + 1):
         matrix = zoom_matrix(growth / 2**halving, row, column)[:2]
@@ -111,19 +111,19 @@ def refract(scene: Scene, image: np.ndarray, down: np.ndarray, right: np.ndarray
 
 
 def ripple_map(scene: Scene, distance: float) -> tuple[np.ndarray, np.ndarray]:
-    """Return the row and column that each pixel shows through moving water, which displaces it by some units."""
+    """Return the source row and column of each pixel for the ripples of water, which displace it by ``distance`` units."""
     unit = scene.unit
     time = scene.moment.time
     rows = np.arange(scene.size[0], dtype=np.float32)[:, None]
     columns = np.arange(scene.size[1], dtype=np.float32)
-    reach = np.float32(distance * unit) * scene.soft_matte
+    amplitude = np.float32(distance * unit) * scene.soft_matte
     down = np.float32(0.7) * np.sin(np.float32(0.9 * time) + columns / np.float32(120 * unit))
     right = np.sin(np.float32(1.3 * time) + rows / np.float32(80 * unit))
-    return reach * down + rows, reach * right + columns
+    return amplitude * down + rows, amplitude * right + columns
 
 
 def bending_map(scene: Scene, distance: float) -> tuple[np.ndarray, np.ndarray]:
-    """Return the row and column that each pixel shows when gusts bend plants by some units. Rigid things stay."""
+    """Return the source row and column of each pixel when gusts bend plants by ``distance`` units. Rigid objects stay."""
     plants = scene.coarse_parts("plants")
     flexible = cv2.erode(plants + scene.coarse_parts("sky"), np.ones((3, 3)))
     height_above_root = np.cumsum(plants[::-1], 0)[::-1] / (FULL_BEND_HEIGHT * len(plants))

@@ -1,6 +1,6 @@
 """The canvas that an effect draws on: the main interface of the kit.
 
-Its methods hand their work to the kit's other modules. Haze, light and camera motion are collected first, and merged into the
+Its methods delegate to the kit's other modules. Haze, light and camera motion are collected first, and merged into the
 frame only when its pixels are needed. The end of the class holds the steps that :mod:`soundini.kit.effect` calls around a
 drawing.
 """
@@ -18,10 +18,10 @@ from soundini.kit.region import EDGES, Edge
 from soundini.kit.scene import Scene
 from soundini.kit.settings import RGB, rgb
 
-INVISIBLE_LIGHT = 1e-3  # changes no grey level
-SPARSE_FRACTION = 0.03  # of lit pixels, below which indexing them is faster than whole boxes
+INVISIBLE_LIGHT = 1e-3  # light below this threshold changes no grey level
+SPARSE_FRACTION = 0.03  # below this fraction of lit pixels, indexing them is faster than slicing
 INVISIBLE_SHIFT_PIXELS = 0.1
-INVISIBLE_SMEAR_PIXELS = 3.0  # summed over the whole frame
+INVISIBLE_SMEAR_PIXELS = 3.0  # minimum length of a zoom blur, over the frame's longer side
 
 
 class Canvas:
@@ -33,7 +33,7 @@ class Canvas:
     Attributes:
         amount: initially ``scene.amount``. Set it to respond to the sound in another way.
         opacity: the opacity of the whole effect.
-        dimmed: fraction of the light that other effects have left since this one began.
+        dimmed: the factor by which other effects have darkened the frame since this effect began.
     """
 
     def __init__(self, scene: Scene) -> None:
@@ -42,7 +42,7 @@ class Canvas:
         self.dimmed = 1.0
         self._scene = scene
         self._background = self._picture = scene.picture  # the background is never changed
-        self._is_exposed = False  # whether the effect may hold the array of ``picture``
+        self._is_exposed = False  # whether the effect may hold a reference to ``picture``
         self._lights: list[tuple[np.ndarray, np.ndarray]] = []
         self._air: volumes.Air | None = None
         self._move = camera.CameraMove()
@@ -65,11 +65,11 @@ class Canvas:
 
     @cached_property
     def sky(self) -> np.ndarray:
-        """Where the open sky is in :attr:`picture`, ``[H, W]`` in [0, 1]."""
+        """The matte of the open sky in :attr:`picture`, ``[H, W]`` in [0, 1]."""
         return volumes.open_sky(self._scene)
 
     def air(self, color: RGB) -> volumes.Air:
-        """Return the haze in front of the frame. The amount does not scale it, and successive layers of a colour share it."""
+        """Return the haze in front of the frame. Successive calls with one colour share it. :attr:`amount` does not scale it."""
         if self._air is None or self._lights or not np.array_equal(self._air.color, rgb(color)):
             self._flatten()
             self._air = volumes.Air(rgb(color))
@@ -80,8 +80,8 @@ class Canvas:
 
         Args:
             alpha: a field in [0, 1].
-            row: the row of the ground on which the paint stands. People, animals and vehicles that are nearer hide it. With 0
-                they all hide it, and with None none does.
+            row: the row of the ground on which the paint stands. People, animals and vehicles that are nearer occlude the
+                paint. Pass 0 to paint behind all of them, or None to paint in front of all.
         """
         alpha = self._field(self.amount * np.clip(alpha, 0, 1), row)
         color = rgb(color)
@@ -96,7 +96,7 @@ class Canvas:
         """Declare that what you have drawn hides the footage, so that an exported layer is opaque there. This draws nothing.
 
         Args:
-            alpha: in [0, 1], as wide as the frame. If it has fewer rows, they are the lowest.
+            alpha: in [0, 1], as wide as the frame. With fewer rows than the frame, it is aligned to the bottom.
         """
         if self._hidden is None:
             self._hidden = np.zeros(self._scene.size, np.float32)
@@ -111,10 +111,10 @@ class Canvas:
         row: float | None = None,
         amount: float | None = None,
     ) -> None:
-        """Add a field of light in screen mode, so that it never burns out.
+        """Add a field of light in screen mode, so that it never clips.
 
-        If an effect draws light last, that light automatically goes into the pass ``light``, unless the effect uses
-        :attr:`picture`.
+        Light that an effect draws last is deferred until all effects have finished the passes ``cover`` and ``grade``, unless
+        the effect accesses :attr:`picture`.
 
         Args:
             row: see :meth:`paint`.
@@ -128,7 +128,7 @@ class Canvas:
             self._lights.append((field.copy(), strength * rgb(color)))
 
     def grade(self, *, gain: RGB = "white", saturation: float = 1.0, contrast: float = 1.0) -> None:
-        """Change the daylight. Lamps and fires in a dark scene keep their light.
+        """Colour-grade the daylight. Lamps and fires in a dark scene keep their light.
 
         Args:
             gain: factor on red, green and blue.
@@ -196,7 +196,7 @@ class Canvas:
             brightness: a field, see :meth:`fog`.
             density: factor on their number.
             size: factor on their length and width.
-            wind: how far they are driven to the right for each step that they fall, in addition.
+            wind: additional drift to the right per unit of fall.
             fall: frame heights per second at which they fall, instead of the effect's velocity.
             sheets: whether they come in sheets, like rain.
         """
@@ -229,7 +229,7 @@ class Canvas:
             self.sky = camera.warp(self.sky, *grid)
 
     def ripple(self, distance: float) -> None:
-        """Let the frame waver, as if seen through water. The distance is reached at half the amount."""
+        """Let the frame waver, as if seen through water. The displacement reaches ``distance`` at an amount of 0.5."""
         grid = camera.ripple_map(self._scene, distance * min(1, 2 * self.amount))
         self._picture = camera.warp(self._flatten(), *grid)
 
@@ -245,7 +245,7 @@ class Canvas:
         """Shake the camera, once all else is drawn. Under a mask nothing shakes, since the rest of the frame could not follow.
 
         Args:
-            fade: seconds after each onset in which the shake falls to a third, for an effect that ``strikes``.
+            fade: time constant of the shake's decay after each onset, in seconds, for an effect that ``strikes``.
             roll: degrees by which the camera tilts to either side.
         """
         scene = self._scene
@@ -259,8 +259,8 @@ class Canvas:
         """Enlarge the frame by a fraction, once all else is drawn. Under a mask nothing zooms, as with :meth:`shake`.
 
         Args:
-            at: row and column of the frame that keep their place, by default the middle.
-            smear: fraction by which what is drawn so far is blurred away from there.
+            at: row and column of the zoom's centre, by default the middle of the frame.
+            smear: length of a radial blur of the frame so far, as a fraction of the distance from that centre.
         """
         scene = self._scene
         if scene.is_masked:
@@ -271,7 +271,7 @@ class Canvas:
             self._picture = camera.zoom_blur(self._flatten(), self.amount * smear, *at)
 
     def _draw_deferred(self) -> Iterator[Layer]:
-        """Draw the light and the camera motion that are left when the effect ends. Yield the layer of each first."""
+        """Apply the pending light and camera motion once the effect has ended. Yield the name of each layer before drawing it."""
         if self._lights:
             yield "light"
             self._flatten()
@@ -296,7 +296,7 @@ class Canvas:
         return image.copy() if image is self._background else image
 
     def _hidden_alpha(self, edge: Edge) -> np.ndarray | None:
-        """Return what :meth:`hide` has collected, faded out as the effect is."""
+        """Return the alpha that :meth:`hide` has collected, with the effect's opacity and edge fade applied."""
         if self._hidden is None:
             return None
         hidden = self._hidden * self.opacity
@@ -321,7 +321,7 @@ class Canvas:
         return self._picture
 
     def _field(self, values: np.ndarray | float, row: float | None) -> np.ndarray:
-        """Stretch a field over the frame, and remove it where figures stand in front of a row."""
+        """Stretch a field over the frame, and mask it out where people, animals or vehicles stand in front of ``row``."""
         field = self._scene.enlarged(np.atleast_2d(np.asarray(values, np.float32)))
         return field if row is None else field * self._scene.behind(row)
 

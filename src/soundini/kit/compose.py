@@ -23,9 +23,9 @@ from soundini.kit.thing import Thing
 from soundini.scene.footage import Seen
 
 MASK_GAIN = 3.0
-"""Effects are drawn in full from a third of the mask's feather on, because blending makes the soft edge later."""
+"""Effects reach full strength where the mask is 1/3. The soft edge comes later, from blending with the source."""
 NO_SHAKE_MATTE = 0.999
-"""A matte just below 1 chooses no region, but tells effects that part of the frame cannot follow a shaking camera."""
+"""A matte value just below 1. It selects no region, but disables camera shake, which part of the frame could not follow."""
 
 # Drawing allocates many temporary images. glibc returns freed memory to the system at once, unless a larger piece was freed
 # before, and getting memory back takes a third of the time of drawing. So one large, untouched piece is freed here.
@@ -43,12 +43,12 @@ class Take:
 
 
 def covered_part(effect: Effect) -> str:
-    """Return the part of a scene that an effect replaces, or an empty name."""
+    """Return the part of a scene that an effect replaces, ``"ground"`` or ``"sky"``, or else an empty string."""
     return next((part for part in ("ground", "sky") if part in effect.needs), "")
 
 
 class _MotionBlurred(WorkGroup[EffectRun]):
-    """The mean of one effect at several moments, limited to a matte if it has ``bounds``."""
+    """One effect averaged over several moments, for motion blur. ``bounds`` is a matte that limits it, or None."""
 
     def __init__(self, take: Take, scene: Scene, bounds: np.ndarray | None) -> None:
         self.works = [EffectRun(take.effect, replace(scene, moment=each)) for each in take.moments]
@@ -72,12 +72,12 @@ class Composition(WorkGroup[_MotionBlurred]):
         seen: the frame as it was filmed, and its mattes.
         mask: the region, ``float32 [H, W]`` in [0, 1].
         spread: whether effects that declare ``spreads`` may leave the region.
-        layout: of the shot. None chooses one from this frame alone.
-        is_cut_out: whether effects are drawn all over the frame, because the caller cuts out what the mask spares.
-        thing: the chosen object, if the mask is its matte.
+        layout: the layout of the shot. If None, it is estimated from this frame alone.
+        is_cut_out: whether to draw over the whole frame, because the caller applies the mask afterwards.
+        thing: the object that the user selected, if the mask is that object's matte.
         occluders: see :class:`~soundini.kit.Scene`.
-        added: the matte of what the user has added to the region. An effect that stands at one spot is drawn there too.
-        holds_still: whether the camera must not shake, because the caller puts some of the source back.
+        added: the matte of areas that the user added to the region. An effect with a ``spot`` is drawn there a second time.
+        holds_still: whether the camera must not shake, because the caller restores parts of the source frame.
     """
 
     def __init__(
@@ -116,7 +116,7 @@ class Composition(WorkGroup[_MotionBlurred]):
                 relabel_as_ground(layers, mask) if floods_region else layers,
                 region,
                 take.amount,
-                stable_seed(seed, *effect.name.encode()) & 0x7FFFFFFF,  # each makes its own choices
+                stable_seed(seed, *effect.name.encode()) & 0x7FFFFFFF,  # a separate seed per effect
                 shot_layout=layout,
                 settings=take.settings,
                 thing=thing,

@@ -13,17 +13,17 @@ from soundini.kit.canvas import Canvas
 from soundini.kit.scene import Scene
 from soundini.kit.settings import RGB, rgb
 
-DARK_SCENE_BRIGHTNESS = 0.35  # up to which a scene needs no darkening
-KEY_TINT_POWER = 0.35  # exponent of the night's colour in the light on the subject
+DARK_SCENE_BRIGHTNESS = 0.35  # darker scenes are graded as if they had this brightness
+KEY_TINT_POWER = 0.35  # how much of the night's tint the subject's key light gets, as an exponent
 ADDED_CONTRAST = 0.3  # between sunlight and shadow
 VIGNETTE_FALLOFF = 0.5
 
 
 def darken(scene: Scene, canvas: Canvas, gain: RGB, saturation: float, key: float = 1.0) -> None:
-    """Take the daylight away: least from the subject, and least from a scene that is dark already.
+    """Darken the scene. The subject, and a scene that is dark already, are darkened less.
 
     Args:
-        gain: factor on red, green and blue of a usual day.
+        gain: factor on red, green and blue, for a scene of normal daylight brightness.
         key: brightness of the key light on the subject. Lower it if the effect lights the subject itself.
     """
     amount = canvas.amount
@@ -56,7 +56,7 @@ def draw_night_sky(scene: Scene, canvas: Canvas, zenith: RGB, horizon: RGB) -> N
     colors = tint((1 - horizon_share) * clouds, rgb(zenith))
     colors += tint(horizon_share * clouds, rgb(horizon))
     colors = scene.enlarged(colors)
-    # Daylight between twigs and along outlines would be a bright rim, so nothing there is brighter than the sky.
+    # Daylight between twigs and along outlines would be a bright rim, so limit it to the brightness of the new sky.
     is_bright = smoothstep(luminance / max(sky_luminance, 0.05), 0.55, 0.9)
     is_like_sky = cv2.dilate(is_bright, np.ones((3, 3), np.uint8))
     sky_nearby = cv2.blur(cv2.blur(small_sky, (25, 25)), (25, 25))

@@ -77,12 +77,12 @@ class Effect(Trigger):
             raise ConfigError("effect.settings.{why}", why=error) from None
 
     def spot_in(self, scene: Scene) -> Spot | None:
-        """Return where the effect stands in a scene, or None if it has no one place there."""
+        """Return the effect's position in a scene, or None if it has no single position there."""
         with self._report_plugin_errors():
             return self.spot(replace(scene, effect=self)) if self.spot else None
 
     def sites_in(self, shot: Shot) -> list[Any]:
-        """Return the effect's own sites in each frame of a shot, as JSON would give them back."""
+        """Run the effect's ``place`` on a shot, and return its value for each frame after a round trip through JSON."""
         if self.place is None:
             return [None] * len(shot)
         with self._report_plugin_errors():
@@ -93,7 +93,7 @@ class Effect(Trigger):
 
     @contextmanager
     def _report_plugin_errors(self) -> Iterator[None]:
-        """Turn a plug-in's exception into one line. An exception in a built-in effect is our bug, and keeps its traceback."""
+        """Convert a plug-in's exception to a one-line ``ConfigError``. Exceptions of built-in effects keep their traceback."""
         try:
             yield
         except Exception as error:
@@ -109,7 +109,7 @@ class Effect(Trigger):
 
 
 class EffectRun:
-    """One effect that is being drawn at one moment: a :class:`~soundini.kit.order.Work`.
+    """The drawing of one effect at one moment, which can pause between layers. Implements :class:`~soundini.kit.order.Work`.
 
     Attributes:
         hidden: the alpha with which the effect has declared that it hides the footage, see :meth:`Canvas.hide`.
@@ -193,28 +193,28 @@ def effect(
         strike_gap: minimum seconds between two strikes, for an effect in which each strike flashes more than once. Flashes are
             limited in any case.
         spreads: whether ``region.spread`` lets it rise above its region.
-        takes_things: whether it gets the whole frame when the user chooses an object, and finds that in ``scene.thing``.
-            Otherwise its region is the object's surroundings.
+        takes_things: whether it handles an object that the user selects. If so, it gets the whole frame, and the object as
+            ``scene.thing``. Otherwise its region is the object's surroundings.
         flows_along: whether it moves along the longer side of its region.
-        moves_picture: whether it shakes, zooms or displaces much of the frame. A transparent layer cannot hold that as a
-            movement, only as a copy of the moved image.
-        darkens: whether it darkens the scene fully at a low level already, so as not to flicker. An ``effect.amount`` below 1
-            then lowers its opacity too.
-        jolts: whether it shakes the frame hard at a low level already. A lower opacity would show two frames at once, so an
-            ``effect.amount`` below 1 lowers its level further instead.
+        moves_picture: whether it shakes, zooms or displaces much of the frame. An exported transparent layer can store
+            such motion only as a copy of the moved image.
+        darkens: whether it reaches full darkness even at a low amount, to avoid flicker. A user's ``effect.amount`` below 1 then
+            lowers its opacity too.
+        jolts: whether it shakes the frame hard even at a low amount. A lower opacity would show a double image, so a user's
+            ``effect.amount`` below 1 lowers its amount further instead.
         edge: how it fades out inside a chosen region. ``parts`` fades only where the region cuts through the sky, the ground
             or a thing, which suits weather; ``wide`` and ``narrow`` fade everywhere, unless the region follows the outline of a
-            part; ``none`` is for what has an edge of its own.
+            part; ``none`` is for effects that draw their own edge.
         layer: the pass in which it begins to draw: ``cover``, ``grade``, ``light`` or ``lens``. The function can yield the name
             of a later one, and resumes when all effects have finished the passes before that one.
         needs: ``{"layout"}`` if it reads ``scene.layout``, which is then chosen once a shot and not in every frame.
             Parts of the scene, such as ``sky``, make the web app warn users whose region shows none of them.
-        lingers: seconds for which it keeps its level after the sound stops, so that a night lasts between an owl's calls.
-        snowy_form_of: the effect that it replaces in a snowy scene, or if the sound's name speaks of this one.
+        lingers: seconds for which it holds its amount after the sound stops, so that a night lasts between an owl's calls.
+        snowy_form_of: the name of an effect to replace if the scene is snowy, or if the sound's name mentions this effect.
         settings: a class of settings, all with defaults. The effect reads them from ``scene.settings``.
         place: chooses the effect's sites from a whole shot, and returns one JSON value for each frame. The effect reads it from
             ``scene.sites``.
-        spot: returns where the effect stands in a scene, or None if it has no one place there. Users can then point at a place,
+        spot: returns where the effect stands in a scene, or None if it has no single position. Users can then point at a place,
             which the effect must follow: it reads ``pointed(scene)``, or its ``place`` reads ``shot.pointed``.
     """
     if not re.fullmatch(r"[a-z][a-z0-9_]*", name):

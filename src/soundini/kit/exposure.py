@@ -9,8 +9,8 @@ from numpy.typing import ArrayLike
 
 from soundini.base.pixels import blur
 
-HIGHLIGHT_LIMIT = 1.08  # which the brightest channel of a lit surface approaches
-BLOOM_HALOS = ((0.6, 0.012), (0.4, 0.05))  # weight of each, and its sigma in frame heights
+HIGHLIGHT_LIMIT = 1.08  # soft upper limit on the brightest channel of a lit surface
+BLOOM_HALOS = ((0.6, 0.012), (0.4, 0.05))  # (weight, sigma in frame heights) of each halo
 
 
 def tone_map(light: np.ndarray) -> np.ndarray:
@@ -25,8 +25,8 @@ def add_emission(
 
     Args:
         levels: how strongly the gas glows at each pixel, ``uint8 [H, W]``.
-        emitted: its tone-mapped light at each level, ``[256, 3]``.
-        kept: the fraction of the light from behind that passes through it at each level, ``[256]``.
+        emitted: the gas's tone-mapped light at each level, ``[256, 3]``.
+        kept: the gas's transmittance at each level, ``[256]``.
     """
     passed = kept[:, None] * (1 - emitted)
     channels = []
@@ -39,24 +39,24 @@ def add_emission(
 
 
 def color_ramp(levels: ArrayLike, colors: ArrayLike) -> np.ndarray:
-    """Interpolate the colours at some levels in [0, 1] into a lookup table, ``float32 [256, 3]``."""
+    """Interpolate colours, given at ``levels`` in [0, 1], into a lookup table: ``float32 [256, 3]``."""
     steps, stops = np.linspace(0, 1, 256), np.asarray(levels)
     channels = [np.interp(steps, stops, channel) for channel in np.transpose(colors)]
     return np.stack(channels, -1, dtype=np.float32)
 
 
 def bloom(light: np.ndarray) -> np.ndarray:
-    """Blur a small field of light that covers the frame into the halo that a lens gives it."""
+    """Return the lens bloom of a low-resolution field of light that covers the frame."""
     return np.sum([share * blur(light, width * len(light)) for share, width in BLOOM_HALOS], 0)
 
 
 def relighting_gain(image: np.ndarray, light: np.ndarray) -> np.ndarray:
-    """Return the factors by which a small image gets brighter under added light, which is given in multiples of its own light.
+    """Return the gain per pixel and channel that adds ``light`` to a small image. A light of 1 doubles the illumination.
 
-    Highlights take the colour of the light instead of burning out.
+    Highlights take the colour of the light instead of clipping.
     """
     factors = np.sqrt(1 + light)
     before, brightest = (np.max(cv2.split(each), 0)[..., None] for each in (image, image * factors))
-    room = HIGHLIGHT_LIMIT - before
-    allowed = before + room * np.tanh((brightest - before) / room)
+    headroom = HIGHLIGHT_LIMIT - before
+    allowed = before + headroom * np.tanh((brightest - before) / headroom)
     return factors * ((allowed + 1e-4) / (brightest + 1e-4))

@@ -1,8 +1,8 @@
 """Render flames and their sparks, for the effect ``fire``. Explosions share the colours.
 
-Each flame is a sprite from ``flame.webp``, a looping film of the heat in one simulated flame. The sprites are drawn into a few
-*sheets* that shine through each other. Rising noise, the *eddies*, distorts each sheet, and the heat then becomes *glow*, from
-0 to 1, which a table turns into colour. A *unit* is a pixel of a frame that is 540 pixels high.
+Each flame is a sprite from ``flame.webp``, a looping animation of the heat in one simulated flame. The sprites are drawn into a
+few *sheets*, which are layers that add up. Rising noise, the *eddies*, distorts each sheet. Lookup tables then map the heat to
+*glow*, from 0 to 1, and the glow to colour. A *unit* is a pixel of a frame that is 540 pixels high.
 """
 
 from dataclasses import dataclass
@@ -21,11 +21,11 @@ from soundini.kit.scene import Scene
 from soundini.kit.settings import recolor
 
 FILM = Path(__file__).with_name("flame.webp")
-FILM_STRIPS = 3  # side by side in the file, because one strip would be too high for WebP
-FLAME_STEPS = 240  # images after which the film repeats
+FILM_STRIPS = 3  # columns of frames in the file; a single column would be too high for WebP
+FLAME_STEPS = 240  # frames in the loop
 FLAME_ROWS = 192
 FLAME_COLUMNS = 128
-FLAME_FOOT = 18  # rows below the foot of the flame
+FLAME_FOOT = 18  # rows of the sprite that lie below the flame's base
 
 FIRE_COLOR = "#ff7a1a"
 
@@ -38,29 +38,29 @@ RADIANCE_BY_GLOW = {
     0.85: (55.0, 11.0, 1.3),
     1.0: (90.0, 28.0, 4.5),
 }
-"""Linear light of flames, by how much they glow."""
+"""Colour stops from glow to linear RGB light."""
 
 LEVELS = np.linspace(0, 1, 256)
 SHEET_COUNT = 3
-IGNITION_HEAT = (0.03, 0.38)  # range in which gas begins to glow
-FOLD_HEATS = (0.3, 0.55)  # at which a sheet is seen edge-on, as a thin bright line
+IGNITION_HEAT = (0.03, 0.38)  # the glow fades in across this range of heat
+FOLD_HEATS = (0.3, 0.55)  # heats drawn as thin bright lines, like folds seen edge-on
 FOLD_GLOW = 0.085
-SHEET_GLOW = 0.85  # of the hottest gas in one sheet
-MAX_GLOW = 0.84  # of many sheets behind each other
-OPAQUE_GLOW = 0.36  # from which flames hide what is behind them
-EDDY_HEIGHT = 46.0  # units, of the largest eddies
+SHEET_GLOW = 0.85  # glow of the hottest gas in one sheet
+MAX_GLOW = 0.84  # upper limit on the summed glow of all sheets
+OPAQUE_GLOW = 0.36  # glow at which flames reach their full opacity
+EDDY_HEIGHT = 46.0  # size of the largest eddies, in units
 EDDY_WIDTH = 20.0
 EDDY_SPACING = 3.0  # units between the points at which eddies are computed
-EDDY_SHIFT_UP = 36.0  # units by which eddies displace flames
+EDDY_SHIFT_UP = 36.0  # displacement of the flames by eddies, in units
 EDDY_SHIFT_ASIDE = 22.0
 EDDY_HEAT_GAIN = 0.7
 EDDY_GLOW_GAIN = 1.3
 EDDY_SPEED = 0.85  # relative to the effect's velocity
-ROW_STEP = 2  # motion blur joins this many rows, so only one of them is computed
+ROW_STEP = 2  # vertical downscale factor; motion blur hides the lost detail
 SHARPENING = 0.9  # amount of the unsharp mask on the glow
 SHARPENING_UNITS = 11.0
-HOT_AIR_HEIGHT = 0.3  # above the flames, relative to their height
-SHIMMER_UNITS = 7.0  # by which hot air displaces the background
+HOT_AIR_HEIGHT = 0.3  # height of the shimmering air above the flames, relative to theirs
+SHIMMER_UNITS = 7.0  # displacement of the background by hot air
 SPARK_TRAIL_SECONDS = 0.022
 
 
@@ -90,7 +90,7 @@ def flame_film() -> np.ndarray:
 
 
 def _flame_heat(time: float, random: np.ndarray) -> np.ndarray:
-    """Return the heat of one flame, ``uint8``. Its random numbers give it its own speed and start in the film."""
+    """Return the heat of one flame, ``uint8``. Its random numbers give it its own speed and phase in the loop."""
     step, fraction = divmod(time * (34 - 14 * random[2]) + FLAME_STEPS * random[3], 1)
     before, after = (flame_film()[int(step + later) % FLAME_STEPS] for later in (0, 1))
     return cv2.addWeighted(before, 1 - fraction, after, fraction, 0)
@@ -106,7 +106,7 @@ def flame_colors(color: str) -> np.ndarray:
 
 @cache
 def _glow_table() -> np.ndarray:
-    """Return how much one sheet glows at 256 levels of heat."""
+    """Return the lookup table from 256 levels of heat to the glow of one sheet."""
     heat = LEVELS
     folds = sum(
         smoothstep(heat, fold - 0.05, fold) * np.exp(-np.maximum(heat - fold, 0) / 0.09)
@@ -122,8 +122,8 @@ class Blaze:
 
     Args:
         box: rows and columns of the flames and of the hot air above them.
-        glow: of the whole frame, ``[H, W]`` in [0, 1].
-        eddies: a field around 0 that rises through the box, with every :data:`ROW_STEP`-th row.
+        glow: the summed glow over the whole frame, ``[H, W]`` in [0, 1].
+        eddies: zero-mean noise that rises through the box, downscaled vertically by :data:`ROW_STEP`.
     """
 
     box: tuple[slice, slice]
@@ -200,18 +200,18 @@ def _draw_sheets(scene: Scene, flames: Flames) -> np.ndarray:
 def _eddy_fields(
     scene: Scene, part: tuple[slice, slice], lean: float
 ) -> tuple[np.ndarray, np.ndarray]:
-    """Return two fields of noise around 0 that rise through a part of the sheets."""
+    """Return two fields of zero-mean noise that rise through the slice ``part`` of the sheets."""
     step = max(1, round(EDDY_SPACING * scene.unit))
-    # The points keep their places when the part changes, or the flames would tremble.
+    # Align the grid to the frame, not to the slice, or the flames would tremble when the slice changes.
     points = (slice(each.start // step, each.stop // step + 1) for each in part)
     rows, columns = step * np.mgrid[*points].astype(np.float32)
     rows *= ROW_STEP
     columns += 0.5 * lean * rows
-    cell = EDDY_HEIGHT * scene.unit, EDDY_WIDTH * scene.unit
+    size = EDDY_HEIGHT * scene.unit, EDDY_WIDTH * scene.unit
     down, right = (slice(each.start % step, each.stop - each.start // step * step) for each in part)
 
     def field(name: str) -> np.ndarray:
-        noise = scene.noise(name, cell, (rows, columns), speed=EDDY_SPEED, period=0.35) - 0.5
+        noise = scene.noise(name, size, (rows, columns), speed=EDDY_SPEED, period=0.35) - 0.5
         return cv2.resize(noise, None, fx=step, fy=step)[down, right]
 
     return field("drawn out"), field("bent")
@@ -223,17 +223,17 @@ def draw_flames(
     """Draw flames into an image in place, and let it shimmer above them.
 
     Args:
-        hidden: fraction of the flames that things in front of them hide, ``[H, W]``.
+        hidden: the alpha of whatever occludes the flames, ``[H, W]``.
     """
     image = image[blaze.box]
     glow = blaze.glow[blaze.box]
     visible = np.clip(1.15 - 1.35 * hidden[blaze.box], 0, 1)
     _shimmer(image, scene, glow, visible, blaze.eddies)
     levels = cv2.multiply(glow, visible, scale=255, dtype=cv2.CV_8U)
-    # Soot absorbs as it shines. Without that, flames would vanish in front of what is bright.
-    kept = (1 - 0.9 * smoothstep(LEVELS, 0, OPAQUE_GLOW)) ** 2
+    # Glowing soot also absorbs light. Without that, flames would vanish against a bright background.
+    transmittance = (1 - 0.9 * smoothstep(LEVELS, 0, OPAQUE_GLOW)) ** 2
     for box in patches(levels, 0):
-        image[box] = add_emission(image[box], levels[box], flame_colors(color), kept)
+        image[box] = add_emission(image[box], levels[box], flame_colors(color), transmittance)
 
 
 def _shimmer(
@@ -263,7 +263,7 @@ def draw_sparks(scene: Scene, flames: Flames) -> np.ndarray:
 
 
 def _spark_points(scene: Scene, flames: Flames, ago: float = 0.0) -> tuple[np.ndarray, np.ndarray]:
-    """Return the fraction of its life that each spark had spent some seconds ago, and its row and column then."""
+    """Return each spark's age as a fraction of its lifetime, and its row and column, both ``ago`` seconds before now."""
     random = flames.random
     life = 0.7 + 0.9 * random
     age = np.maximum((scene.moment.time / life + 7 * random) % 1 - ago / life, 0)

@@ -1,7 +1,7 @@
 """Detect flashes, which can cause seizures, as criterion 2.3.1 of WCAG 2.2 defines them.
 
-A flash is a pair of opposite changes of the relative luminance in a large area. The flash guard of drawn edits and
-:func:`~soundini.kit.testing.check_effect` both count them with this module.
+A flash is a pair of opposite changes of the relative luminance in a large area. This module is shared by the renderer's flash
+limiter and by :func:`~soundini.kit.testing.check_effect`.
 """
 
 import cv2
@@ -10,8 +10,8 @@ import numpy as np
 MAX_FLASHES_PER_SECOND = 3
 GRID_CELLS = 12  # along each side; two by two cells are a large area in the sense of WCAG
 LUMINANCE_WEIGHTS = np.array([0.2126, 0.7152, 0.0722])
-FLASH_LUMINANCE_STEP = 0.1
-MAX_DARK_LUMINANCE = 0.8  # a change counts only if its darker side is below this
+FLASH_LUMINANCE_STEP = 0.1  # minimum change of relative luminance in a flash
+MAX_DARK_LUMINANCE = 0.8  # a change is ignored if even its darker side is brighter than this
 
 
 def srgb_to_linear(values: np.ndarray) -> np.ndarray:
@@ -25,11 +25,12 @@ def area_colors(light: np.ndarray) -> np.ndarray:
 
 
 def luminance_of(colors: np.ndarray) -> np.ndarray:
+    """Return the relative luminance of linear colours, clipped so that changes among very bright colours are ignored."""
     return np.minimum(colors @ LUMINANCE_WEIGHTS, MAX_DARK_LUMINANCE + FLASH_LUMINANCE_STEP)
 
 
 class Reversals:
-    """Follows an array of values over time, and finds where one moves by at least ``step`` against its last direction."""
+    """Tracks an array of values over time, and detects where a value reverses its direction by at least ``step``."""
 
     def __init__(self, first: np.ndarray, step: float) -> None:
         self._step = step

@@ -13,11 +13,11 @@ from soundini.scene.stock import defocus_of
 
 SUBPIXEL_BITS = 3
 MAX_BLUR_PIXELS = 2.0  # a sheet with more blur is drawn at a lower resolution
-COLOR_CAST = 0.2  # fraction of the frame's mean hue that is taken for the hue of its light
+COLOR_CAST = 0.2  # how strongly the frame's mean hue tints the ambient light
 
 
 def fixed_point(points: np.ndarray) -> np.ndarray:
-    """Turn points into the integers that OpenCV draws with a shift of :data:`SUBPIXEL_BITS`, ``[..., 2]``."""
+    """Convert points to OpenCV's fixed-point coordinates with :data:`SUBPIXEL_BITS` fractional bits, ``[..., 2]``."""
     pairs = np.ascontiguousarray(points, complex)[..., None].view(float)
     return np.rint(2**SUBPIXEL_BITS * pairs).astype(np.int32)
 
@@ -30,17 +30,17 @@ def ambient_light(scene: Scene) -> np.ndarray:
 
 
 def background_defocus(scene: Scene) -> float:
-    """Return the sigma in units by which the footage is out of focus behind its people, animals and vehicles."""
+    """Estimate the blur of the footage behind its people, animals and vehicles, as a sigma in units."""
     return defocus_of(grey(scene.layers.picture), 1 - scene.layers.front) / scene.unit
 
 
 def fragment_unit(scene: Scene) -> float:
-    """Return the pixels of a unit for flying things. It is smaller in an upright frame, which they would fill otherwise."""
+    """Return the pixels per unit for fragments. The value is smaller in a vertical frame, which they would otherwise fill."""
     return scene.unit * min(1.0, scene.size[1] / scene.size[0]) ** 0.5
 
 
 def wrap_around(scene: Scene, points: np.ndarray, margin: float) -> np.ndarray:
-    """Move points with the scene, and let those that leave the frame by ``margin`` pixels come in on the other side."""
+    """Shift points with the camera, and wrap them around the frame, which is extended by ``margin`` pixels on each side."""
     height, width = scene.size
     points = points + complex(*scene.moment.camera)
     columns = np.real(points) % (width + 2 * margin) - margin
@@ -64,7 +64,7 @@ class Sheet:
         self._pixels = np.zeros((height, width, 4), np.uint8)
 
     def fill(self, outlines: np.ndarray, colors: np.ndarray, opacity: ArrayLike = 1) -> Sheet:
-        """Fill outlines ``[..., K]`` with colours ``[..., 3]``, each over those before it."""
+        """Fill polygons ``[..., K]`` with colours ``[..., 3]``. Later polygons cover earlier ones."""
         paints = np.insert(colors.clip(0, 1).reshape(-1, 3), 3, 1, 1)
         paints *= 255 * np.reshape(opacity, (-1, 1))
         polygons = fixed_point(outlines.reshape(-1, outlines.shape[-1]) / self._step)

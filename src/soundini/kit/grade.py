@@ -1,4 +1,4 @@
-"""The colour grade of a scene whose daylight changes, behind :meth:`soundini.kit.Canvas.grade`.
+"""The implementation of :meth:`soundini.kit.Canvas.grade`: the colour grade of a scene whose daylight changes.
 
 Two things need more than a colour matrix: blue water turns grey with the sky, and lamps stay bright when the daylight goes.
 """
@@ -10,19 +10,19 @@ from soundini.base.pixels import LUMA, blend, blur, grey, patches, scale, smooth
 from soundini.kit.scene import Scene
 from soundini.scene.parts import LIVING, PARTS
 
-DUSK_LUMINANCES = (0.28, 0.38)  # between which bright things count less and less as lamps
+DUSK_LUMINANCES = (0.28, 0.38)  # lamp detection fades out across this range of mean luminance
 NON_LAMP_PARTS = ("ground", "water", "mountain", *LIVING)
 
 
 def apply_grade(
     image: np.ndarray, scene: Scene, gain: np.ndarray, desaturation: float, contrast_power: float
 ) -> np.ndarray:
-    """Return an image in another daylight.
+    """Return the graded image.
 
     Args:
         gain: factor on red, green and blue.
         desaturation: fraction of the saturation that is lost.
-        contrast_power: exponent of the local luminance that multiplies the image. Below 0, sunlight and shadow come closer.
+        contrast_power: the image is multiplied by its relative local luminance to this power. Below 0, contrast is reduced.
     """
     matrix = (1 - desaturation) * np.eye(3) + desaturation * np.ones((3, 1)) * LUMA
     graded = cv2.transform(image, (gain[:, None] * matrix).astype(np.float32))
@@ -60,7 +60,7 @@ def _keep_lamps(
     small = scene.coarse(scene.picture)
     may_shine = 1 - scene.coarse_parts(*NON_LAMP_PARTS)
     bright = may_shine * smoothstep(grey(small), threshold - 0.2, threshold + 0.1)
-    # The middle of a flame is white, so its surroundings count.
+    # The middle of a flame is white, so measure the warmth of its surroundings.
     warm = blur(np.maximum(small[..., 0] - small[..., 2], 0) * bright, 12)
     lamps = dusk * may_shine * smoothstep(warm / (blur(bright, 12) + 0.005), 0.05, 0.12)
     if not lamps.any():

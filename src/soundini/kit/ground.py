@@ -14,10 +14,10 @@ from soundini.kit.scene import Scene
 from soundini.scene.parts import FOREGROUND
 
 FOCAL_LENGTH = 1.5  # frame heights
-MAX_VANISHING_SHIFT = 0.3  # from the middle of the frame, in frame widths
+MAX_VANISHING_SHIFT = 0.3  # maximum offset of the vanishing point from the centre, frame widths
 UNSEEN_GROUND = 0.04  # frame heights from the vanishing point down to the first visible ground
-MIN_NEARNESS = 0.02  # at the horizon, and of everything above it
-RESOLVED_NEARNESS = 0.25  # down to which noise on the ground is in true perspective
+MIN_NEARNESS = 0.02  # the nearness at and above the horizon
+RESOLVED_NEARNESS = 0.25  # noise on the ground is in true perspective down to this nearness
 
 
 def nearness(scene: Scene) -> np.ndarray:
@@ -34,7 +34,7 @@ def nearness(scene: Scene) -> np.ndarray:
 
 
 def crop_to_frame(scene: Scene, scene_map: SceneMap) -> np.ndarray:
-    """Return the part of a map of the whole shot that this frame shows, at an eighth of the frame's size."""
+    """Crop a map of the whole shot to this frame's view. The result has an eighth of the frame's size."""
     (rows, columns), (right, down) = scene.coarse_grid, scene.moment.camera
     return scene_map.at((rows - down) / scene.size[0], (columns - right) / scene.size[0])
 
@@ -45,12 +45,12 @@ def vanishing_row(horizon: float) -> float:
 
 
 def vanishing_shift(camera: float, width: float) -> float:
-    """Return how far the vanishing point follows a shift of the scene to the right. It never leaves the frame."""
+    """Return the vanishing point's shift when the scene has shifted right by ``camera``. The point never leaves the frame."""
     return MAX_VANISHING_SHIFT * width * float(np.tanh(camera / (MAX_VANISHING_SHIFT * width)))
 
 
 class Plane:
-    """The coordinates on the ground of a grid of pixels. They stay with the scene when the camera moves.
+    """The ground coordinates of a grid of pixels. They stay attached to the scene when the camera moves.
 
     Args:
         near: the nearness of each row of the grid.
@@ -60,7 +60,7 @@ class Plane:
         away: the distance of each row beyond the lowest row of the shot's first frame, ``[R]``.
         across: how far to the right each point lies, ``[R, W]``.
         away_offset: what :meth:`displaced` subtracts from ``away`` at each point, ``[R, W]``.
-        camera_right: how far the camera has moved the ground to the right, apart from its panning.
+        camera_right: the ground's shift to the right from the camera's travel, without its panning.
         camera_forward: how far the camera has come forwards. ``away`` includes it.
     """
 
@@ -94,14 +94,14 @@ class Plane:
         return rows, ((across + self.camera_right) * near - first_column) / self._reach, near
 
     def every_second_column(self) -> Plane:
-        """Return half of the columns. Tiles keep the sharpness that they have on the whole plane."""
+        """Return the plane at half its horizontal resolution. Tiles projected onto it keep their full-resolution mipmap level."""
         half = copy(self)
         half.across = self.across[:, ::2].copy()
         half.away_offset = None if self.away_offset is None else self.away_offset[:, ::2]
         return half
 
     def displaced(self, part: slice, shown_rows: np.ndarray) -> Plane:
-        """Return the plane in a part of its rows, where waves let each pixel show another row, ``shown_rows``."""
+        """Return the rows ``part`` of the plane, displaced by waves: each pixel shows the ground at its row in ``shown_rows``."""
         # Nearness is linear below the horizon.
         last = self.near[-1]
         near = (shown_rows - np.float32(len(self.near) - 1)) * (last - self.near[-2])
@@ -123,16 +123,16 @@ def ground_noise(
     """Return noise that lies on the ground, on ``scene.grid(spacing)``, and the nearness of each row of that grid.
 
     Args:
-        cell: the noise's depth and width, in frame heights at the lowest row.
+        cell: the depth and width of the noise's features, in frame heights at the lowest row.
     """
     height = scene.size[0]
     width, count = scene.grid_size(spacing)
     near = cv2.resize(nearness(scene)[:, None], (1, count))[:, 0]
-    # Far away the cells stop shrinking, or they would be finer than the grid.
+    # Far away the features stop shrinking, or they would be finer than the grid.
     limited = RESOLVED_NEARNESS**2 / (2 * RESOLVED_NEARNESS - near.clip(0, RESOLVED_NEARNESS))
     near = np.where(near > RESOLVED_NEARNESS, near, limited)
     plane = Plane(scene, near, scene.size[1] / width)
     away, across = np.broadcast_arrays(plane.away[:, None], plane.across[:, :width])
-    right, down = scene.moment.camera  # the noise follows the camera, as the plane does already
+    right, down = scene.moment.camera  # cancels the noise's camera shift; the plane has its own
     noise = scene.noise(name, (cell[0] * height, cell[1] * height), (away + down, across + right))
     return noise, near[:, None]

@@ -15,15 +15,15 @@ from soundini.kit.canvas import Canvas
 from soundini.kit.scene import Scene
 
 LIGHT_SPACING = 4  # units between the points of the light grid
-DESATURATION = 0.35  # of lit things, since nothing reflects one colour only
+DESATURATION = 0.35  # of lit surfaces, since no real surface reflects a single colour only
 SKY_REFLECTANCE = 0.3
 BLACK_REFLECTANCE = 0.02
 
 
 def illuminate(scene: Scene, canvas: Canvas, light: np.ndarray) -> None:
-    """Let light fall on the canvas, which may have been darkened. Things reflect the light as they reflected the daylight.
+    """Add coloured light to a canvas that may have been darkened. Each surface's reflectance is estimated from the footage.
 
-    The sky reflects little, and fades in widely: a sharp edge would show every error of the skyline as a rim.
+    The sky reflects little. Its matte is blurred widely, since a sharp edge would show every error of the skyline as a rim.
 
     Args:
         light: red, green and blue on the light grid. The canvas's amount does not scale it.
@@ -50,9 +50,9 @@ def figure_matte(scene: Scene) -> np.ndarray:
 
 
 def surface_facing(scene: Scene) -> np.ndarray:
-    """Guess which way surfaces face, from -1 for left to 1 for right, on the light grid.
+    """Estimate the horizontal surface normal on the light grid, from -1 (facing left) to 1 (facing right).
 
-    The guess takes figures to be round, and brighter places to stand out.
+    The estimate assumes that figures are round, and that brighter areas bulge towards the camera.
     """
     figures = figure_matte(scene)
     luminance = grey(scene.layers.pyramid.shrunk(figures.shape[::-1]))

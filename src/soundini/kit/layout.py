@@ -1,8 +1,8 @@
-"""What is decided once for a whole shot, so that effects stay in their places from frame to frame.
+"""The layout of a shot. It is computed once per shot, so that effects stay in place from frame to frame.
 
-A :class:`Shot` holds a few parsed frames, its *views*. From these it derives a :class:`ShotLayout`: the horizon, and maps of
-the sky, the ground and the walls. A *share* is the probability with which the scene parser sees a part, such as ``sky``, at a
-pixel. *Figures* are people, animals and vehicles.
+A :class:`Shot` holds a few segmented frames, its *views*. From these it derives a :class:`ShotLayout`: the horizon, and maps of
+the sky, the ground and the walls. A *part* is a class of the segmentation, such as ``sky``, and its *share* is its probability
+at a pixel. *Figures* are people, animals and vehicles.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -17,21 +17,21 @@ from soundini.base.resize import shrink
 from soundini.scene.framing import Framing
 from soundini.scene.parts import FOREGROUND, total_share
 
-GRID_ROWS = 54  # of the small grid on which views are judged
+GRID_ROWS = 54  # height of the small grid on which views are analysed
 
-MIN_ROW_COVERAGE = 0.15  # from which a row counts as ground, or as sky
-DEFAULT_HORIZON = 0.45  # frame heights, in a frame without ground and sky
-DEEP_GROUND_HEIGHT = 0.2  # frame heights from which ground counts even behind a hedge
-CERTAIN_GROUND_SHARE = 0.65  # far slopes stay below it
+MIN_ROW_COVERAGE = 0.15  # fraction of a row that must be ground (or sky) to classify it as such
+DEFAULT_HORIZON = 0.45  # fallback for a frame without ground and sky, in frame heights
+DEEP_GROUND_HEIGHT = 0.2  # ground this tall (frame heights) is accepted even behind a hedge
+CERTAIN_GROUND_SHARE = 0.65  # probability threshold for ground; far slopes stay below it
 
-WHITE_LEVEL = 0.75  # of the darkest channel, from which a colour is white
+WHITE_LEVEL = 0.75  # a colour is white if its darkest channel is at least this bright
 
-SCALE_RELAXATION = 0.002  # per frame, towards a tracked point's first scale; errors do not add up
+SCALE_RELAXATION = 0.002  # per-frame pull of a tracked point's scale towards 1, against drift
 
-MIN_SCALE = 0.05  # of a tracked point
+MIN_SCALE = 0.05  # limits on a tracked point's scale
 MAX_SCALE = 5.0
 
-FAST_GROWTH = 0.03  # per frame, from which the ground's speed differs between the ends of a step
+FAST_GROWTH = 0.03  # above this growth per frame, backward tracking refines each step
 
 GroundMotion = Callable[[int, float, float], tuple[float, float, float]]
 """Takes a frame, a row and a column. Returns how the ground there moves to the next frame: right, down, and relative growth."""
@@ -39,7 +39,7 @@ GroundMotion = Callable[[int, float, float], tuple[float, float, float]]
 
 @dataclass(frozen=True)
 class View:
-    """A parsed frame of a shot.
+    """A frame of a shot with its segmentation.
 
     Args:
         picture: of any size, ``[H, W, 3]`` in [0, 1] or ``uint8``.
@@ -65,7 +65,7 @@ class View:
         return colors / 255 if self.picture.dtype == np.uint8 else colors
 
     def parts(self, *names: str) -> np.ndarray:
-        """Return the total probability of some parts on the grid."""
+        """Return the summed probability of the named parts, on the grid."""
         return self.on_grid(total_share(self.shares, *names))
 
     @property
@@ -81,11 +81,11 @@ class View:
 
 @dataclass(frozen=True, eq=False)
 class SceneMap:
-    """A map of a shot's scene, which stays still while the camera moves. It has :data:`GRID_ROWS` rows to a frame height.
+    """A 2D map in scene coordinates, like a panorama of the shot. It has :data:`GRID_ROWS` rows per frame height.
 
     Args:
         values: ``[rows, columns]``.
-        first: row and column of the first value, counted from the first frame's corner.
+        first: row and column of ``values[0, 0]``, relative to the top left corner of the shot's first frame.
     """
 
     values: np.ndarray
@@ -93,7 +93,7 @@ class SceneMap:
 
     @classmethod
     def total(cls, fields: Sequence[np.ndarray], shifts: np.ndarray) -> SceneMap:
-        """Add up the fields of several views, each shifted back by the scene's shift in rows and columns."""
+        """Sum the fields of several views, after aligning them by the camera's ``shifts`` in rows and columns."""
         first = -shifts.max(0)
         total = np.zeros(np.array(fields[0].shape) - shifts.min(0) - first, np.float32)
         for values, (top, left) in zip(fields, -shifts - first, strict=True):
@@ -106,7 +106,7 @@ class SceneMap:
         return cls(cls.total(fields, shifts).values / (count.values + 1e-6), count.first)
 
     def at(self, rows: np.ndarray | float, columns: np.ndarray) -> np.ndarray:
-        """Look up rows and columns of the shot's first frame, in frame heights. The map's border repeats beyond its ends."""
+        """Look up positions in the coordinates of the shot's first frame, in frame heights. They are clamped to the map."""
         row = (np.floor(GRID_ROWS * np.asarray(rows)) - self.first[0]).astype(int)
         column = (np.floor(GRID_ROWS * columns) - self.first[1]).astype(int)
         high, wide = self.values.shape
@@ -120,18 +120,18 @@ class ShotLayout:
     Args:
         horizon: row where the ground begins, frame heights, before the camera's shift is added.
         sky: fraction of the frame that is open sky.
-        water: fraction that is open water. White water is left out, because it is snow that the parser mistook.
-        ground: fraction that certainly is ground or water. Only the lower half counts, because a far field behind a wall gives
-            water no place.
+        water: fraction that is open water. White water is left out, because it is misclassified snow.
+        ground: fraction that certainly is ground or water. Only the frame's lower half is measured, because a far field
+            behind a wall cannot be flooded.
         open: a map with one row: how much of the frame's upper half is sky in each column, or at least free of figures.
         low: a map of the ground and the water.
         rise: how far a zoom has raised the horizon. ``horizon`` includes it.
-        zoom: how large the scene is, relative to its usual size in the shot.
-        tilt: how far the scene lies below its place in the frames that look lowest, in frame heights.
-        reach: rows below the vanishing point in a usual frame, divided by those in this one.
-        drift: how far the camera has come over the ground (right, forwards), in addition to what its turning explains. Lengths
-            are frame heights at the frame's foot.
-        travel: the same over the whole shot, if that is a long way.
+        zoom: the scene's scale, relative to its typical scale in the shot.
+        tilt: the scene's downward shift in frame heights, relative to the frames in which the camera points lowest.
+        reach: the number of rows below the vanishing point in a typical frame, divided by that number in this frame.
+        drift: the camera's translation over the ground so far (right, forwards), without its rotation. Lengths are frame
+            heights, as they appear at the bottom of the frame.
+        travel: the total ``drift`` of the shot if it is large, and otherwise zero.
         sites: what each effect's ``place`` chose for this frame, by the effect's name.
         pointed: this frame's item of :attr:`Shot.pointed`, if there is one.
         close_up: see :attr:`Framing.close_up`.
@@ -164,11 +164,11 @@ class ShotLayout:
 
 @dataclass(frozen=True)
 class Spot:
-    """Where an effect stands in a frame, and how large it is at its full amount. Lengths are frame heights.
+    """The position of an effect in a frame, and its size at the full amount. Lengths are frame heights.
 
     Args:
         row: with ``column``, the point that the user can choose.
-        is_foot: whether the effect rises from that point. Otherwise it lies around it.
+        is_foot: whether the effect rises from that point. Otherwise the point is the effect's centre.
     """
 
     row: float
@@ -180,14 +180,14 @@ class Spot:
 
 @dataclass(frozen=True)
 class Shot:
-    """The frames between two cuts, as an effect's ``place`` sees them. Rows and columns are in frame heights.
+    """The frames between two cuts, as passed to an effect's ``place``. Rows and columns are in frame heights.
 
     Args:
-        views: up to eight parsed frames, spread evenly.
+        views: up to eight segmented frames, spread evenly.
         length: number of frames, which ``len`` gives too.
         pointed: row, column and scale in each frame of the point that the user chose, as :meth:`track` returns them. It is
             empty if there is none, and for an effect that declares no ``spot``.
-        framed: the shot's framing, if more than the views went into deciding it.
+        framed: a precomputed :attr:`framing`. If None, the framing is derived from the views.
     """
 
     views: Sequence[View]
@@ -210,7 +210,7 @@ class Shot:
         return np.round(GRID_ROWS * cameras).astype(int)
 
     def coverage(self, *names: str) -> float:
-        """Return the median fraction of the frame that some parts cover together."""
+        """Return the median fraction of the frame that the named parts cover together."""
         return float(np.median([total_share(view.shares, *names).mean() for view in self.views]))
 
     def track(self, frame: int, row: float, column: float) -> list[tuple[float, float, float]]:
@@ -222,7 +222,7 @@ class Shot:
                 y, x, scale = path[-1]
                 right, down, growth = self.ground_motion(number, y, x)
                 if direction < 0 and abs(growth) > FAST_GROWTH:
-                    # Ask again where the step began. In perspective, it was this much shorter than the next.
+                    # Evaluate the motion again at the step's start. In perspective, the earlier step is shorter by ``share``.
                     share = 1 / max(1 + 2 * growth, 0.5)
                     start = y - share * down, x - share * right
                     right, down, growth = self.ground_motion(number, *start)
@@ -265,14 +265,14 @@ class Shot:
 
 
 def mean_confidence(share: np.ndarray) -> float:
-    """Return the mean share of a part where it is seen."""
+    """Return the mean probability of a part over the pixels where it is detected."""
     return float((share**3).sum() / ((share**2).sum() + 1e-3))
 
 
 def _find_ground_top(view: View) -> float:
     """Return the row up to which the ground reaches without a gap from the bottom of the frame, in frame heights.
 
-    Whatever stands in front of a wide stretch of ground, such as a hedge, is no gap.
+    An obstacle in front of a large area of ground, such as a hedge, is not treated as a gap.
     """
     ground = view.parts("ground", "water") > CERTAIN_GROUND_SHARE
     is_uncovered = view.parts(*FOREGROUND) < 0.5

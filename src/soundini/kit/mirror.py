@@ -1,7 +1,7 @@
-"""The reflection of a scene in level water, for drawn and for sampled water.
+"""The reflection of a scene in level water, whether that water is drawn procedurally or sampled by diffusion.
 
-One flip about the horizon would not do: the far shore, each thing in the water and each *figure* (a person, an animal or a
-vehicle) is mirrored about its own foot. The reflection is blurred anyway, so it is computed on a small grid.
+A single flip about the horizon is not enough: the far shore, each object in the water and each *figure* (a person, an animal or a
+vehicle) is mirrored about its own base. The reflection is blurred anyway, so it is computed on a small grid.
 """
 
 import cv2
@@ -16,11 +16,11 @@ from soundini.scene.parts import FOREGROUND
 SPACING = 4  # between the points of that grid, in pixels of a frame that is 540 pixels high
 BACKDROP_OVERHANG = 0.6  # how far the background continues above the frame, relative to its height
 HIGHLIGHT_GAIN = 1.6  # restores light that the camera has clipped
-MAX_BLUR = 0.05  # frame heights by which the roughest water draws out reflections
-SKY_SHARE = 0.5  # of tall things, which the roughest water replaces by the sky
-OFFSHORE_RANGE = (0.01, 0.04)  # frame heights from the shore; beyond it a thing is mirrored alone
-MAX_THING_WIDTH = 0.4  # frame heights; anything wider is part of the shore
-MIN_FIGURE_POINTS = 30
+MAX_BLUR = 0.05  # vertical blur of reflections in the roughest water, in frame heights
+SKY_SHARE = 0.5  # fraction of a tall object's reflection that the roughest water replaces by sky
+OFFSHORE_RANGE = (0.01, 0.04)  # frame heights; objects this far offshore get their own mirror axis
+MAX_THING_WIDTH = 0.4  # frame heights; a wider object is treated as part of the shore
+MIN_FIGURE_POINTS = 30  # minimum area of a mirrored figure, in grid points
 
 
 def mirror_image(
@@ -38,7 +38,7 @@ def mirror_image(
     Args:
         cover: the alpha of the water in the frame's lowest rows.
         sky: linear light of the sky above the frame.
-        roughness: of the water, in [0, 1]. Rough water blurs images, and shows the sky sooner.
+        roughness: in [0, 1]. Rough water blurs reflections, and reflects more of the sky.
     """
     width, height = scene.grid_size(spacing)
     small = np.square(scene.shrunk((width, height)))
@@ -56,10 +56,10 @@ def mirror_image(
     image = cv2.remap(padded, columns, rows, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT)
     image = cv2.cvtColor(image, cv2.COLOR_RGBA2RGB)
     # The background continues a little above the frame, and then gives way to clouds.
-    reach = 0.05 * height + BACKDROP_OVERHANG * float(shoreline.mean())
+    fade_height = 0.05 * height + BACKDROP_OVERHANG * float(shoreline.mean())
     clouds = scene.noise("mirrored clouds", (55 * scene.unit, 260 * scene.unit), octaves=2)
     overhead = tint(cv2.resize(0.45 + 1.5 * smoothstep(clouds, 0.35, 0.75), rows.shape[::-1]), sky)
-    skyward = smoothstep(rows, 0.03 * height, -reach)
+    skyward = smoothstep(rows, 0.03 * height, -fade_height)
     broken_up = SKY_SHARE * roughness * smoothstep(shoreline - rows, 0.03 * height, 0.4 * height)
     image = blend(image, overhead, np.maximum(skyward, broken_up))
 
@@ -80,7 +80,7 @@ def mirror_image(
 def _mirror_things_in_water(
     image: np.ndarray, backdrop: np.ndarray, wet: np.ndarray, figures: np.ndarray, shore: np.ndarray
 ) -> np.ndarray:
-    """Mirror what stands in the water, nearer than its shore, about its own foot."""
+    """Mirror each object that stands in the water, in front of the shore, about its own base."""
     open_water = np.maximum(wet, cv2.dilate(figures, np.ones((3, 3))))
     rows, columns = np.mgrid[: len(wet), : wet.shape[1]].astype(np.float32)
     mirrored = mirrored_rows(open_water)
@@ -93,7 +93,7 @@ def _mirror_things_in_water(
 
 
 def _inpaint_figures(scene: Scene, small: np.ndarray) -> np.ndarray:
-    """Fill the places of people, animals and vehicles in a small image with the colours beside them."""
+    """Inpaint people, animals and vehicles in a small image with the colours to their left and right."""
     hidden = np.minimum(2 * cv2.dilate(scene.coarse_parts(*FOREGROUND), np.ones((3, 3))), 1)
     weight = 1.001 - hidden
     kernel = len(weight) // 2 | 1, 3
@@ -130,5 +130,5 @@ def sample_reflection(
     rows = np.linspace(first * height, last * height, count, dtype=np.float32)[:, None] - 0.5
     columns = np.linspace(0, image.shape[1] - 1, width, dtype=np.float32)
     padded = cv2.cvtColor(image, cv2.COLOR_RGB2RGBA)  # OpenCV reads four channels faster than three
-    seen = read(padded, rows + height * down, columns + height * right)
-    return cv2.cvtColor(seen, cv2.COLOR_RGBA2RGB)
+    reflected = read(padded, rows + height * down, columns + height * right)
+    return cv2.cvtColor(reflected, cv2.COLOR_RGBA2RGB)

@@ -13,7 +13,7 @@ NEVER_SECONDS = 1000.0  # the age of something that has not happened
 
 @dataclass(frozen=True)
 class Music:
-    """What the music does at a moment. The default is loud dance music, just after a kick.
+    """The state of the music at one moment. The defaults describe loud dance music, just after a kick.
 
     An effect that changes suddenly only at onsets is safe to watch: they come at most three times a second, unless the user
     lifts that limit.
@@ -29,7 +29,7 @@ class Music:
         energy: 0 in quiet passages and 1 in the loudest.
         build: rises from 0 to 1 in the seconds before a drop, and is 0 elsewhere.
         since_drop: seconds since the last drop.
-        harmony: place of the bar's notes in the circle of fifths, in turns from C. Without a beat it glides.
+        harmony: position of the bar's notes on the circle of fifths, in turns from C. Without a beat it changes smoothly.
         punch: how percussive the whole recording is: about 2 for strings, and 5 to 8 for drums.
         depth: fraction of the whole recording's power that is deep bass: above 0.1 for dance music and hip hop.
     """
@@ -50,10 +50,10 @@ class Music:
 
     @classmethod
     def of(cls, row: np.ndarray, delay: float) -> Music:
-        """Read a row of the cue sheet, some seconds after its frame begins. An empty row gives the default."""
+        """Build the state from one frame's array of values, in field order, ``delay`` seconds later. Empty gives the defaults."""
         music = cls(*row.tolist())
-        numbers = {name: int(getattr(music, name)) for name in ("hit", "bar", "bar_before")}
-        return replace(music, age=max(0.0, music.age + delay), **numbers)
+        integers = {name: int(getattr(music, name)) for name in ("hit", "bar", "bar_before")}
+        return replace(music, age=max(0.0, music.age + delay), **integers)
 
     @property
     def swell(self) -> float:
@@ -61,7 +61,7 @@ class Music:
         return (1 - self.clarity) * self.energy
 
     def pulse(self, seconds: float) -> float:
-        """Return a value that leaps up at each onset, and falls to a third within some seconds.
+        """Return an envelope that jumps up at each onset, and decays exponentially with the time constant ``seconds``.
 
         It reaches 1 at a hard onset in a loud passage, a third of that in a quiet one, and up to 1.5 after a drop.
         """
@@ -69,5 +69,5 @@ class Music:
         return height * self.force * math.exp(-self.age / seconds)
 
     def rush(self, seconds: float) -> float:
-        """Return a value that leaps to 1 at a drop, and falls to a third within some seconds."""
+        """Return an envelope that jumps to 1 at a drop, and decays exponentially with the time constant ``seconds``."""
         return math.exp(-self.since_drop / seconds)

@@ -1,4 +1,4 @@
-"""Where the sky leaves room for things that fly far away, such as birds and fireworks.
+"""Find room in the sky for distant flying things, such as birds and fireworks.
 
 These decisions come from the layout of the whole shot, so they do not change between frames. A shot with too little sky shows
 such things behind its *figures* instead: its people, animals and vehicles.
@@ -8,17 +8,17 @@ import numpy as np
 
 from soundini.kit.scene import Moment, Scene
 
-CANDIDATE_COLUMNS = 15  # among which a place is chosen
-MIN_SKY_COVERAGE = 0.12  # fraction of the frame below which the sky is too small for what flies
+CANDIDATE_COLUMNS = 15  # number of random columns that are compared
+MIN_SKY_COVERAGE = 0.12  # minimum fraction of the frame for the sky to be used
 
 
 def distant_matte(scene: Scene, sky: np.ndarray) -> np.ndarray:
-    """Return where distant things are visible: in the sky, or behind figures if there is too little sky."""
+    """Return the matte in which distant things are visible: the sky, or everything but figures if there is too little sky."""
     return sky if scene.layout.sky >= MIN_SKY_COVERAGE else scene.behind(0)
 
 
 def sky_height(scene: Scene) -> float:
-    """Return about how many rows lie above the skyline, or half of the rows if there is too little sky."""
+    """Estimate the sky's height in pixels. Fall back to half the frame's height if there is too little sky."""
     sky = scene.layout.sky
     horizon = max(scene.layout.horizon, sky)
     return scene.size[0] * (
@@ -29,7 +29,7 @@ def sky_height(scene: Scene) -> float:
 def choose_open_column(
     scene: Scene, onset: Moment, rng: np.random.Generator
 ) -> tuple[float, float]:
-    """Choose a column of the region in which the view was open at an onset. The column then moves with the scene.
+    """Choose a column of the region that had open sky at the time of an onset. The column then moves with the scene.
 
     Returns:
         The column, and the fraction of the frame's upper half that is open there.

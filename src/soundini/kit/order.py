@@ -1,7 +1,7 @@
 """The order in which several effects are drawn into one frame.
 
-They combine as light does: what covers the scene is darkened with it, what shines is not, and the camera films it all. So each
-effect is drawn in up to four *layers*, and all effects finish one layer before any begins the next.
+Each effect is drawn in up to four *layers*: ``cover`` (such as water), ``grade`` (which darkens the cover too), ``light`` (which
+must not be darkened) and ``lens`` (which moves everything). All effects finish one layer before any begins the next.
 """
 
 from collections.abc import Sequence
@@ -16,7 +16,7 @@ HIGHEST = len(LAYERS) - 1
 
 
 class Work(Protocol):
-    """Something that is drawn layer by layer, so that others can draw in between. Layers are indices into :data:`LAYERS`."""
+    """A drawing job that pauses between layers, so that others can draw in between. Layers are indices into :data:`LAYERS`."""
 
     @property
     def layer(self) -> int:
@@ -29,12 +29,12 @@ class Work(Protocol):
         ...
 
     def draw(self, image: np.ndarray, until: int, /) -> np.ndarray:
-        """Return an image with the next layers, up to and including ``until``."""
+        """Return the image with the next layers drawn, up to and including ``until``."""
         ...
 
 
 class WorkGroup[W: Work]:
-    """The base of a :class:`Work` that consists of others."""
+    """Base class for a :class:`Work` that is composed of other works."""
 
     works: Sequence[W]
 
@@ -48,7 +48,7 @@ class WorkGroup[W: Work]:
 
 
 def draw_in_order(works: Sequence[Work], image: np.ndarray, until: int) -> np.ndarray:
-    """Draw works up to a layer. Within a layer they keep their order, and each continues for as long as it can."""
+    """Draw all works up to the layer ``until``, in list order within a layer. Each runs on until another work is due."""
     while (first := min(works, key=lambda work: work.layer)).layer <= until:
         others = (work.layer - 1 for work in works if work is not first)
         image = first.draw(image, max(first.layer, min([until, *others])))

@@ -16,8 +16,8 @@ from soundini.base.pixels import BLUR_REACH, box_above
 from soundini.base.seeds import Draws
 from soundini.kit.scene import Scene
 
-TILE_UNITS = 640  # after which falling particles repeat
-MAX_SLANT = 50.0  # columns for each row, of particles that fly level
+TILE_UNITS = 640  # side of the repeating tile of falling particles
+MAX_SLANT = 50.0  # maximum columns per row, for particles that fly horizontally
 DOTS_PER_TRAIL = 14
 
 
@@ -26,13 +26,13 @@ class Particles:
     """A layer of drops, flakes or grains at one distance. Lengths are pixels of a frame that is 540 pixels high.
 
     Args:
-        name: another name gives other positions.
+        name: seeds the random positions.
         spacing: the distance between neighbouring particles.
         length: the length of each particle's streak, in its direction of motion.
         width: standard deviation across the streak.
         speed: factor on the effect's movement. Nearer layers are faster.
         opacity: in [0, 1].
-        hidden: how far people, animals and vehicles hide them, in [0, 1].
+        hidden: how strongly people, animals and vehicles occlude the particles, in [0, 1].
     """
 
     name: str
@@ -44,7 +44,7 @@ class Particles:
     hidden: float = 0.0
 
     def scaled(self, density: float, size: float) -> Particles:
-        """Return the layer with factors on the number and the size of its particles."""
+        """Return a copy with the number of particles multiplied by ``density``, and their size by ``size``."""
         spacing = self.spacing / math.sqrt(density)
         return replace(self, spacing=spacing, length=size * self.length, width=size * self.width)
 
@@ -68,8 +68,8 @@ def falling_alpha(
     table *= min(1.0, 0.1 + 2.5 * amount)
     side = max(32, round(TILE_UNITS * unit))
     # Somebody who fills the frame hides fewer particles than somebody who stands far away.
-    hiding = 1 - 0.5 * scene.close_up
-    # The layers are put together in bytes, which takes a quarter of the memory.
+    occlusion = 1 - 0.5 * scene.close_up
+    # Combine the layers as uint8, which takes a quarter of the memory.
     box = box_above(scene.layers.front, 0) or np.s_[:1, :1]
     front = cv2.convertScaleAbs(scene.layers.front[box], alpha=255)
     total = np.zeros(scene.size, np.uint8)
@@ -87,7 +87,7 @@ def falling_alpha(
         below, beside = height - len(shown), width - shown.shape[1]
         alpha = cv2.copyMakeBorder(shown, 0, below, 0, beside, cv2.BORDER_WRAP)
         if layer.hidden:
-            alpha[box] -= cv2.multiply(alpha[box], front, scale=hiding * layer.hidden / 255)
+            alpha[box] -= cv2.multiply(alpha[box], front, scale=occlusion * layer.hidden / 255)
         (cv2.add if sheets else cv2.max)(total, alpha, total)
     if not sheets:
         return total * np.float32(1 / 255)
@@ -98,7 +98,7 @@ def falling_alpha(
 
 
 def _motion(scene: Scene, wind: float, fall: float | None) -> tuple[tuple[float, float], float]:
-    """Return how far particles have moved (right, down), and by how many columns for each row."""
+    """Return the displacement of the particles (right, down), and the slant of their streaks in columns per row."""
     moment = scene.moment
     if fall is None:
         right, down = moment.moved
@@ -114,14 +114,14 @@ def _motion(scene: Scene, wind: float, fall: float | None) -> tuple[tuple[float,
 def _streak_tile(
     seed: int, name: str, size: int, spacing: float, length: float, width: float, slant: float
 ) -> np.ndarray:
-    """Draw streaks on a seamless tile, ``uint8 [size, size]``. The brighter a streak, the lower the amount that shows it."""
+    """Draw streaks on a seamless tile, ``uint8 [size, size]``. Brighter streaks become visible at lower amounts."""
     rng = Draws(seed, name).rng
     count = round((size / spacing) ** 2)
     field = np.zeros((size, size), np.float32)
     field[tuple(rng.integers(0, size, (2, count)))] = rng.random(count)
     # Convolve the points with one slanted streak.
-    reach = math.ceil(0.5 * length + 3 * width) + 1
-    offsets = np.arange(-reach, reach + 1, dtype=np.float32)
+    radius = math.ceil(0.5 * length + 3 * width) + 1
+    offsets = np.arange(-radius, radius + 1, dtype=np.float32)
     right, down = np.meshgrid(offsets, offsets)
     along = (down + slant * right) / np.hypot(1, slant)
     aside = (right - slant * down) / np.hypot(1, slant)
@@ -130,20 +130,20 @@ def _streak_tile(
     kernel *= min(1.0, width / 0.4)
     kernel *= 1 - 0.5 * np.clip(np.abs(along) / max(0.5 * length, 1), 0, 1)
     kernel = kernel[box_above(kernel, 1e-3 * kernel.max())]
-    padded = np.pad(field, reach, mode="wrap")
+    padded = np.pad(field, radius, mode="wrap")
     drawn = cv2.filter2D(padded, -1, kernel[::-1, ::-1].astype(np.float32))
-    return cv2.convertScaleAbs(drawn[reach:-reach, reach:-reach], alpha=255)
+    return cv2.convertScaleAbs(drawn[radius:-radius, radius:-radius], alpha=255)
 
 
 def scatter(
     scene: Scene, name: str, count: float, *, speed: float, margin: float, sway: float
 ) -> tuple[np.ndarray, np.ndarray]:
-    """Return positions ``[N, 2]`` and strengths ``[N]`` of floating particles. A smaller count gives the first of a larger one.
+    """Return positions ``[N, 2]`` and strengths ``[N]`` of floating particles. A larger count only appends particles.
 
     Args:
         speed: factor on the effect's movement.
-        margin: units beyond the border at which they leave and come in again.
-        sway: how far each swings to the side, units.
+        margin: units beyond the frame's border at which the particles wrap around.
+        sway: amplitude of their sideways swing, in units.
     """
     random = scene.draws(name).rng.random((max(0, round(count)), 4))
     moment = scene.moment
@@ -161,7 +161,7 @@ def dots(field: np.ndarray, points: np.ndarray, strengths: np.ndarray, radius: f
         strengths: ``[N]``, in [0, 1].
     """
     sigma = max(radius, 0.35)
-    # A dot is as wide as the blur of its pixel, so that it is as bright between two pixels as on one.
+    # Add the pixel's own blur, so that a dot's brightness does not depend on its subpixel position.
     width = math.sqrt(sigma**2 + 1 / 6)
     pixels, offsets = _pixels_around(points, BLUR_REACH * width)
     weights = np.exp(-0.5 * (offsets / width) ** 2)
@@ -186,7 +186,7 @@ def draw_bubbles(
 
 
 def _pixels_around(points: np.ndarray, reach: float) -> tuple[np.ndarray, np.ndarray]:
-    """Return the rows and columns around points, ``[N, 2, side]``, and their offsets from them."""
+    """Return the rows and columns of a window around each point, ``[N, 2, side]``, and their offsets from that point."""
     steps = np.arange(-math.ceil(reach), math.ceil(reach) + 1)
     pixels = np.round(points).astype(int)[..., None] + steps
     return pixels, (pixels - points[..., None]).astype(np.float32)

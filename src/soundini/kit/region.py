@@ -1,6 +1,6 @@
-"""The region that the user has chosen for an effect: its size, what it says about the scene, and the fade at its edge.
+"""The region that the user has chosen for an effect: its size, how it corrects the segmentation, and the fade at its edge.
 
-The scene parser divides a frame into *parts*, such as sky, ground and people, and gives each part a *share* of each pixel.
+*Parts* are the classes of the segmentation, such as sky, ground and people. ``shares`` holds their probabilities per pixel.
 """
 
 from collections.abc import Callable
@@ -18,15 +18,15 @@ from soundini.scene.parts import PARTS
 
 Edge = Literal["parts", "wide", "narrow", "none"]
 
-GROUND_COVERAGE_RANGE = (0.1, 0.25)  # in which the rest of a mask becomes ground too
+GROUND_COVERAGE_RANGE = (0.1, 0.25)  # relabelling fades in across this fraction of ground in a mask
 
 THING_REGION_SCALE = 2.5  # side of the region around a chosen object, relative to its size
 
 
 def relabel_as_ground(layers: Layers, mask: np.ndarray) -> Layers:
-    """Turn all under a mask into ground, if enough of it is ground already. The sky and figures in front stay what they are.
+    """Relabel a masked area as ground, if enough of it is ground already. The sky and occluding figures keep their labels.
 
-    The parser takes a car's shadow for the car, and water would leave it out.
+    For example, a car's shadow is often segmented as part of the car, and would otherwise stay dry in a flood.
     """
     inside = shrink(mask, layers.shares.shape[:0:-1])
     is_ground = np.isin(PARTS, ("ground", "water"))
@@ -47,7 +47,7 @@ def relabel_as_ground(layers: Layers, mask: np.ndarray) -> Layers:
 
 
 def region_mean(scene: Scene, field: np.ndarray) -> float:
-    """Average a field at the size of ``scene.coarse`` over the region."""
+    """Return the mean of a field over the region. The field has the resolution of ``scene.coarse``."""
     matte = scene.coarse(scene.matte)
     return float((field * matte).sum()) / (float(matte.sum()) + 1e-3)
 
@@ -57,11 +57,11 @@ def _fade_within_parts(scene: Scene) -> np.ndarray:
     layers = scene.layers
     outside = ~extend_to_outlines(scene.matte >= 0.5, layers)
     opacity = np.zeros(scene.size, np.float32)
-    reach = min(0.3 * max(scene.box_size), 0.5 * min(scene.box_size))
+    fade_width = min(0.3 * max(scene.box_size), 0.5 * min(scene.box_size))
     ground = layers.of("ground", "water")
     for part in (layers.sky, ground, 1 - layers.sky - ground):
         cut = outside & (part > 0.5)
-        opacity += part * (smoothstep(distance_inside(~cut), 0, reach) if cut.any() else 1)
+        opacity += part * (smoothstep(distance_inside(~cut), 0, fade_width) if cut.any() else 1)
     return opacity
 
 
@@ -75,7 +75,7 @@ EDGES: dict[Edge, Callable[[Scene], np.ndarray]] = {
 
 
 def region_side(scene: Scene) -> float:
-    """Return the side in pixels of a square as large as the region. Unlike the region's box, it does not jump."""
+    """Return the side in pixels of a square with the region's area. Unlike the bounding box, it is stable between frames."""
     if scene.thing:
         return THING_REGION_SCALE * scene.thing.size
     return float(np.sqrt(np.minimum(4 * scene.matte[::4, ::4], 1).mean() * scene.matte.size)) + 1

@@ -1,7 +1,7 @@
-""":class:`Scene`, which is all that an effect is told about a frame: its parts, the region, the amount, the time and a seed.
+""":class:`Scene`, the input of an effect for one frame: the image, its segmentation, the region, the amount, the time and a seed.
 
 A *field* is an array with one value a pixel that covers the frame, at any resolution. A *coarse* field has an eighth of the
-frame's size. *Parts* are what the scene parser finds, such as sky and ground; *figures* are people, animals and vehicles. A
+frame's size. *Parts* are the segmentation's classes, such as sky and ground; *figures* are people, animals and vehicles. A
 *unit* is a pixel of a frame that is 540 pixels high.
 """
 
@@ -24,21 +24,21 @@ from soundini.scene.framing import Framing
 from soundini.scene.layers import BESIDE, Layers, bystanders, guided
 from soundini.scene.parts import PARTS
 
-COARSE_STEP = 8  # pixels of the frame for each cell of a coarse field
+COARSE_STEP = 8  # downscale factor of a coarse field
 LATTICE_NODES = 128  # along each side of a noise lattice, after which the noise repeats
 OCTAVES = ((1.0, 1.0), (2.0, 0.5), (4.0, 0.25))  # frequency and weight
-REGION_THRESHOLD = 0.05  # matte from which a pixel belongs to the region
+REGION_THRESHOLD = 0.05  # minimum matte value of a pixel in the region
 SOFT_FADE = 0.3  # width of the soft matte's fade, relative to the largest distance to the rim
-CERTAIN_SHARE = 0.8  # probability from which a cell certainly shows a part
-MIN_PART_FRACTION = 0.03  # of a region, that a part must cover, and that a cut must leave out
-SPECK_SIDE = 0.08  # of a hole in a region that is no cut, relative to the frame's shorter side
-RIM_CELLS = 6  # of the noise that makes the rim uneven, along the frame's longer side
+CERTAIN_SHARE = 0.8  # probability threshold above which a part is treated as certain
+MIN_PART_FRACTION = 0.03  # smaller parts and cuts, relative to the region's area, are ignored
+SPECK_SIDE = 0.08  # smaller holes in a region are ignored; relative to the frame's shorter side
+RIM_CELLS = 6  # lattice cells of the rim's noise along the frame's longer side
 DEPTH_MARGIN = 0.04  # frame heights by which a figure must stand behind an effect to be hidden
-DAYLIGHT_MEAN = 0.42  # mean value of a frame that was filmed on a usual day
+DAYLIGHT_MEAN = 0.42  # mean pixel value of a frame in normal daylight
 
 
 class Declared(Protocol):
-    """What a scene knows of the :class:`~soundini.kit.Effect` that is drawn into it."""
+    """The members of :class:`~soundini.kit.Effect` that a scene uses."""
 
     @property
     def name(self) -> str: ...
@@ -51,7 +51,7 @@ class Declared(Protocol):
 
 @lru_cache(maxsize=256)
 def lattice(seed: int, name: str, number: int) -> np.ndarray:
-    """Return independent values in [0, 1] for a noise field, read-only ``[LATTICE, LATTICE]``."""
+    """Return the random node values of a noise field, in [0, 1]: read-only ``[LATTICE_NODES, LATTICE_NODES]``."""
     values = Draws(seed, name, number).rng.random((LATTICE_NODES, LATTICE_NODES), np.float32)
     values.setflags(write=False)
     return values
@@ -71,9 +71,9 @@ class Moment:
         camera_since_onset: how far the scene has moved since that onset.
         decay: how loud the sound is, as a fraction of its loudest since that onset.
         music: the beat and the mood, for effects that need ``music``.
-        earlier: this moment as seen from up to seven onsets before the last one, the oldest first. Each has its own ``strike``,
+        earlier: copies of this moment for up to seven onsets before the last one, oldest first. Each has its own ``strike``,
             ``age``, ``camera_since_onset`` and ``amounts``.
-        amounts: for an earlier onset, the highest amount after it, and the last amount before the next onset.
+        amounts: only in ``earlier``: the peak amount after that onset, and the last amount before the next onset.
     """
 
     time: float = 0.0
@@ -97,15 +97,15 @@ class Scene[SettingsT]:
 
     Args:
         picture: the whole frame, ``[H, W, 3]`` in [0, 1]. It must not be changed.
-        layers: its parts. ``layers.of("sky")`` is a field in [0, 1]; see :data:`soundini.scene.parts.PARTS`.
+        layers: its segmentation. ``layers.of("sky")`` is a field in [0, 1]; see :data:`soundini.scene.parts.PARTS`.
         matte: the region that the effect is meant for, ``[H, W]`` in [0, 1]. It is 1 everywhere if none was chosen.
         amount: how much of the effect, above 0 and up to 1. Half the amount changes the frame about half as much.
-        shot_layout: None chooses :attr:`layout` from this frame alone.
-        settings: an instance of the effect's settings. None stands for its defaults until it is drawn.
+        shot_layout: the layout of the whole shot. If None, :attr:`layout` is estimated from this frame alone.
+        settings: an instance of the effect's settings. None is replaced by the defaults when the effect is drawn.
         variety: how far random sizes and numbers may stray from the middle of their ranges, from 0 to 1.
         effect: the effect that is being drawn.
-        thing: the object that the user has chosen, if any. Among the parts it counts as an animal.
-        occluders: the :attr:`bystanders` of a region in all of its shot. None judges them by this frame alone.
+        thing: the object that the user has chosen, if any. The segmentation labels it as an animal.
+        occluders: the :attr:`bystanders`, decided once for the whole shot. If None, they are decided from this frame alone.
     """
 
     picture: np.ndarray
@@ -125,7 +125,7 @@ class Scene[SettingsT]:
 
     @property
     def layout(self) -> ShotLayout:
-        """What stays the same through the shot: its horizon, and how much sky, ground and water it shows."""
+        """The properties of the whole shot: its horizon, and how much sky, ground and water it shows."""
         return self.shot_layout or self._single_frame_shot.layout
 
     @property
@@ -135,7 +135,7 @@ class Scene[SettingsT]:
 
     @cached_property
     def sites(self) -> Any:
-        """What the effect's ``place`` chose for this frame."""
+        """The value that the effect's ``place`` function returned for this frame."""
         assert self.effect is not None
         if self.shot_layout and self.effect.name in self.shot_layout.sites:
             return self.shot_layout.sites[self.effect.name]
@@ -149,7 +149,7 @@ class Scene[SettingsT]:
 
     @property
     def filmed(self) -> np.ndarray:
-        """The :attr:`picture` before any effect was drawn into it. Measure the scene in this one."""
+        """The :attr:`picture` before any effect was drawn into it. Use it to measure the scene."""
         return self.layers.picture
 
     @property
@@ -159,7 +159,7 @@ class Scene[SettingsT]:
 
     @property
     def unit(self) -> float:
-        """The pixels of a unit, in which sizes of drops, flakes and bolts are given: 1 in a frame that is 540 pixels high."""
+        """Pixels per unit: 1 in a frame that is 540 pixels high. Sizes of drops, flakes and bolts are given in units."""
         return self.size[0] / 540
 
     @cached_property
@@ -175,7 +175,7 @@ class Scene[SettingsT]:
 
     @cached_property
     def is_masked(self) -> bool:
-        """Whether any pixel is to get less than the whole effect."""
+        """Whether the matte is below 1 anywhere."""
         return bool(self.matte.min() < 1)
 
     @cached_property
@@ -185,7 +185,7 @@ class Scene[SettingsT]:
 
     @cached_property
     def soft_matte(self) -> np.ndarray:
-        """The matte with a wide fade, for what has no edge of its own, such as haze and light: ``[H, W]``."""
+        """The matte with a wide feather, for effects without an edge of their own, such as haze and light: ``[H, W]``."""
         if not self.is_masked:
             return self.matte
         if (region := extend_to_outlines(self.matte > REGION_THRESHOLD, self.layers)).all():
@@ -195,7 +195,7 @@ class Scene[SettingsT]:
 
     @cached_property
     def box(self) -> tuple[slice, slice]:
-        """Rows and columns that the region covers."""
+        """The region's bounding box, as slices of rows and columns."""
         return box_above(self.matte, REGION_THRESHOLD) or np.s_[0 : self.size[0], 0 : self.size[1]]
 
     @property
@@ -212,7 +212,7 @@ class Scene[SettingsT]:
         return np.array([float((matte * place).sum()) / total for place in self.coarse_grid])
 
     def coarse(self, values: np.ndarray) -> np.ndarray:
-        """Shrink a field of any size to an eighth of the frame's, for what has no fine edge: light, smoke."""
+        """Resize a field to an eighth of the frame's size, which is enough for smooth things such as light and smoke."""
         height, width = self.size
         size = max(2, width // COARSE_STEP), max(2, height // COARSE_STEP)
         if values is self.matte and not self.is_masked:
@@ -220,7 +220,7 @@ class Scene[SettingsT]:
         return self.shrunk(size).copy() if values is self.picture else shrink(values, size)
 
     def shrunk(self, size: tuple[int, int]) -> np.ndarray:
-        """Return the frame at a smaller width and height. It must not be changed."""
+        """Return the frame downscaled to a width and height. The result is cached, so do not change it."""
         return self._pyramid.shrunk(size)
 
     @cached_property
@@ -228,11 +228,11 @@ class Scene[SettingsT]:
         return self.layers.pyramid if self.picture is self.filmed else Pyramid(self.picture)
 
     def coverage(self, *names: str) -> float:
-        """Return the fraction of the frame that some parts cover together, such as ``"sky"`` or ``"person"``."""
+        """Return the fraction of the frame that the named parts cover together, such as ``"sky"`` or ``"person"``."""
         return sum(float(self.layers.coverage[PARTS.index(name)]) for name in names)
 
     def coarse_parts(self, *names: str) -> np.ndarray:
-        """Return the fraction of some parts of the frame together at each coarse cell."""
+        """Return the summed probability of the named parts, as a coarse field."""
         for name in set(names) - self._coarse_parts.keys():
             share = self.layers.shares[PARTS.index(name)]
             self._coarse_parts[name] = self.coarse(np.asarray(share, np.float32))
@@ -240,12 +240,12 @@ class Scene[SettingsT]:
 
     @property
     def ground(self) -> np.ndarray:
-        """Alpha of ground and water, up to the outlines of all that stands there: ``[H, W]``."""
+        """The alpha of ground and water, with edges fitted to the objects that stand on them: ``[H, W]``."""
         return self.layers.ground
 
     @cached_property
     def contact(self) -> np.ndarray:
-        """For each pixel, the first row at or below it that is :attr:`ground`, or the frame's height: ``[H, w]``."""
+        """The row on which each pixel stands, ``[H, w]``: the first :attr:`ground` row at or below it, or the frame's height."""
         return self.contact_with(self.ground)
 
     def contact_with(self, surface: np.ndarray) -> np.ndarray:
@@ -253,7 +253,7 @@ class Scene[SettingsT]:
         height, columns = self.size[0], np.s_[:, :: self.layers.step]
         row_numbers = np.arange(height, dtype=np.float32)[:, None]
         front = self.layers.front[columns].copy()
-        # Along outlines and between legs, people cover a fraction of the pixel, so ground needs half of the rest.
+        # Along outlines and between legs, people cover part of a pixel, so compare the ground with the uncovered part.
         is_surface = (surface[columns] > 0.5 * (1 - front)) & (front < 0.5)
         rows = np.where(is_surface, row_numbers, np.float32(height))
         accumulate_rows(np.minimum, rows[::-1])
@@ -261,21 +261,21 @@ class Scene[SettingsT]:
 
     @cached_property
     def bystanders(self) -> tuple[str, ...]:
-        """The kinds of figure that can stand in front of the effect, because it is not aimed at them."""
+        """The kinds of figure that can occlude the effect, because they are not its target."""
         if self.has_region and self.occluders is not None:
             return self.occluders
         return bystanders(self.layers.shares, self.matte if self.has_region else None)
 
     def behind(self, row: float) -> np.ndarray:
-        """Return the matte in which something that stands on a row of the ground is not hidden by nearer :attr:`bystanders`."""
+        """Return the visibility matte of something that stands on a ground row. It is 0 where nearer :attr:`bystanders` are."""
         if row not in self._behind:
             self._behind[row] = 1 - self.layers.hiding(row, self.bystanders)
         return self._behind[row]
 
     def depth_of(self, row: float) -> float:
-        """Return the row for :meth:`behind` of something large that stands on a row. It hides only figures clearly behind it.
+        """Return the row to pass to :meth:`behind` for a large effect on a row, so that it hides only figures clearly behind it.
 
-        In a close-up, the position of feet does not indicate depth, so it hides nobody unless the user has placed it.
+        In a close-up, the position of feet does not indicate depth, so the effect hides nobody unless the user has placed it.
         """
         is_placed = self.has_region or bool(self.shot_layout and self.shot_layout.pointed)
         depth = min(row, self.size[0]) - DEPTH_MARGIN * self.size[0]
@@ -295,7 +295,7 @@ class Scene[SettingsT]:
 
     @cached_property
     def at_thing(self) -> np.ndarray:
-        """The matte in which something that comes from the :attr:`thing` is visible: in front of it and of whoever holds it."""
+        """The visibility matte of an effect that comes from the :attr:`thing`, in front of it and of whoever holds it."""
         return self.behind(self.subject_foot - BESIDE[0] * self.size[0])
 
     @cached_property
@@ -313,7 +313,7 @@ class Scene[SettingsT]:
 
     @cached_property
     def coarse_grid(self) -> tuple[np.ndarray, np.ndarray]:
-        """Row and column in the frame of each coarse cell, pixels."""
+        """The row and column in the frame of each pixel of a coarse field."""
         height, width = (max(2, side // COARSE_STEP) for side in self.size)
         rows, columns = np.mgrid[:height, :width].astype(np.float32) + np.float32(0.5)
         return rows * (self.size[0] / height), columns * (self.size[1] / width)
@@ -324,7 +324,7 @@ class Scene[SettingsT]:
         return max(2, round(self.size[1] / step)), max(2, round(self.size[0] / step))
 
     def grid(self, spacing: float) -> tuple[np.ndarray, np.ndarray]:
-        """Return rows and columns that are ``spacing`` units apart, and never closer than pixels."""
+        """Return the rows and columns of a grid of points that are ``spacing`` units apart, but at least one pixel."""
         height, width = self.size
         columns, rows = self.grid_size(spacing)
         y, x = np.indices((rows, columns), np.float32)
@@ -335,7 +335,7 @@ class Scene[SettingsT]:
         return values if values.shape[:2] == self.size else cv2.resize(values, self.size[::-1])
 
     def draws(self, name: str, number: int = 0) -> Draws:
-        """Return the random generator for one part of the effect. It depends on the seed, the name and the number alone."""
+        """Return a random generator for one element of the effect. It depends only on the seed, the name and the number."""
         return Draws(self.seed, name, number, self.variety)
 
     def noise(
@@ -351,11 +351,11 @@ class Scene[SettingsT]:
         """Return smooth random values in about [0, 1]: value noise that stays with the scene when the camera moves.
 
         Args:
-            name: another name gives another field.
-            cell: pixels from one value to the next, or rows and columns.
+            name: seeds the field.
+            cell: the size of the noise's features in pixels, as one number or as height and width.
             at: rows and columns at which to read it, by default :attr:`coarse_grid`.
-            speed: fraction of the effect's movement that the field makes.
-            period: seconds in which it turns into another field; 0 for one that stays.
+            speed: how fast the field scrolls, relative to the effect's movement.
+            period: seconds in which the field morphs into an independent one, or 0 for a static field.
             octaves: 1 to 3. Each has half the cell and half the weight of the one before.
         """
         rows, columns = at or self.coarse_grid
@@ -365,26 +365,26 @@ class Scene[SettingsT]:
         y = (rows - (speed * moved[1] + camera[1])) / high
         x = (columns - (speed * moved[0] + camera[0])) / wide
         total = np.zeros(rows.shape, np.float32)
-        parts = OCTAVES[:octaves]
-        for number, (frequency, weight) in enumerate(parts):
+        bands = OCTAVES[:octaves]
+        for number, (frequency, weight) in enumerate(bands):
             values = self._morphing_lattice(f"{name}{number}", period)
             total += weight * read_lattice(values, frequency * y, frequency * x)
-        return total / sum(weight for _, weight in parts)
+        return total / sum(weight for _, weight in bands)
 
     def _morphing_lattice(self, name: str, period: float) -> np.ndarray:
-        """Return a lattice of noise that turns into the next one in each period, and keeps its variance meanwhile."""
+        """Return a noise lattice that cross-fades to a new one in each period, at a constant variance."""
         if not period:
             return lattice(self.seed, name, 0)
         number, fraction = divmod(self.moment.time / period, 1)
         before, after = (lattice(self.seed, name, int(number) + later) for later in (0, 1))
-        kept, gained = math.cos(fraction * math.pi / 2), math.sin(fraction * math.pi / 2)
-        return cv2.addWeighted(before, kept, after, gained, 0.5 * (1 - kept - gained))
+        old, new = math.cos(fraction * math.pi / 2), math.sin(fraction * math.pi / 2)
+        return cv2.addWeighted(before, old, after, new, 0.5 * (1 - old - new))
 
 
 def pointed(scene: Scene) -> tuple[float, float, float] | None:
-    """Return the row and column of the user's point in pixels, and by which factor the scene has grown there since then.
+    """Return the tracked row and column in pixels of the point that the user chose, and the scene's relative scale there.
 
-    It is None if the user has chosen no point, or a region or a thing.
+    Return None if the user has chosen no point, or has chosen a region or an object.
     """
     point = scene.shot_layout and scene.shot_layout.pointed
     if not point or scene.has_region or scene.thing:
@@ -394,7 +394,7 @@ def pointed(scene: Scene) -> tuple[float, float, float] | None:
 
 
 def accumulate_rows(operation: np.ufunc, values: np.ndarray) -> np.ndarray:
-    """Accumulate a field from its first row on, in place, and return it. This is four times as fast as ``ufunc.accumulate``."""
+    """Accumulate a field from top to bottom in place, and return it. This is four times as fast as ``ufunc.accumulate``."""
     for above, row in pairwise(values):
         operation(above, row, out=row)
     return values
@@ -420,22 +420,22 @@ def extend_to_outlines(region: np.ndarray, layers: Layers) -> np.ndarray:
 
 
 def fade_region(region: np.ndarray, seed: int, layers: Layers) -> np.ndarray:
-    """Return how much of the effect shows: 1 deep inside the region, falling to 0 towards its rim.
+    """Return the effect's opacity: 1 deep inside the region, falling to 0 towards its rim.
 
-    The rim is uneven, like the ends of flames and clouds. The frame's border does not count as rim, nor do the outlines of
+    The rim is uneven, like the ends of flames and clouds. There is no fade at the frame's border, nor along the outlines of
     the parts in ``layers``. Both fields are ``[H, W]`` in [0, 1].
     """
     draws = Draws(seed, "matte")
-    reach = draws.between(0.03, 0.18) * max(region.shape)
-    spread = draws.between(0, 0.9)
+    fade_width = draws.between(0.03, 0.18) * max(region.shape)
+    unevenness = draws.between(0, 0.9)
     inside = region > 0.5
     if inside.all():
         return np.ones_like(region)
     matte = np.clip(1.5 * region, 0, 1)
     if (inside := extend_to_outlines(inside, layers)).all():
         return matte
-    distance = distance_inside(inside) * (1 + spread * _rim_noise(seed, *region.shape))
-    return np.minimum(smoothstep(distance, 0, reach), matte)
+    distance = distance_inside(inside) * (1 + unevenness * _rim_noise(seed, *region.shape))
+    return np.minimum(smoothstep(distance, 0, fade_width), matte)
 
 
 @lru_cache(maxsize=2)

@@ -31,7 +31,7 @@ Factor = Annotated[float, Field(ge=0, le=3)]
 """A factor on how much there is of something. 0 turns it off."""
 
 Wind = Annotated[float, Field(ge=-3, le=3)]
-"""How far things are driven to the right for each step that they fall."""
+"""The drift to the right per unit of fall."""
 
 RGB = str | Sequence[float] | np.ndarray
 """A :data:`Color`, or red, green and blue with 1 for white."""
@@ -45,9 +45,9 @@ def rgb(color: RGB) -> np.ndarray:
 
 
 def recolor(palette: RGB, natural: str, chosen: str, *, glows: bool = True) -> np.ndarray:
-    """Shift a palette ``[..., 3]``, which was designed around a ``natural`` colour, so that it lies around a ``chosen`` one.
+    """Shift the hues of a palette ``[..., 3]`` from its base colour ``natural`` to the base colour ``chosen``.
 
-    Hues are mirrored on the way to the opposite hue, so that flames from red to yellow become flames from blue to cyan.
+    The hue offsets flip their sign as ``chosen`` nears the opposite hue, so red-to-yellow flames become blue-to-cyan.
 
     Args:
         glows: whether the colours keep their brightness, as light does. Otherwise a darker choice darkens them.

@@ -1,7 +1,7 @@
 """Ready-made ``place`` functions, which look at a whole shot and return one value for each of its frames.
 
-An effect reads its value from ``scene.sites``. Rows and columns are in frame heights. A shot is judged by a few parsed frames,
-its *views*, on a grid of :data:`~soundini.kit.layout.GRID_ROWS` rows.
+An effect reads its value from ``scene.sites``. Rows and columns are in frame heights. A shot is analysed in a few segmented
+frames, its *views*, on a grid of :data:`~soundini.kit.layout.GRID_ROWS` rows.
 """
 
 import numpy as np
@@ -10,13 +10,13 @@ from soundini.base.pixels import blur, grey
 from soundini.kit.layout import GRID_ROWS, Shot, View
 from soundini.scene.parts import FOREGROUND, LIVING
 
-BLUR_CELLS = 4.0  # sigma of the area in which a place is judged, in cells of the grid
-NOISE_LEVEL = 0.01  # change of luminance that does not count as motion
-BACKGROUND_WEIGHT = 0.15  # of motion outside people, animals and vehicles
+BLUR_CELLS = 4.0  # sigma of the blur that smooths the scores, in cells of the grid
+NOISE_LEVEL = 0.01  # noise floor: smaller changes of luminance hardly affect the result
+BACKGROUND_WEIGHT = 0.15  # weight of motion outside people, animals and vehicles
 
 
 def place_at_motion(shot: Shot) -> list[list[float]]:
-    """Return the row and column with the most motion in each frame. The camera's own motion does not count."""
+    """Return the row and column with the most motion in each frame. The camera's own motion is compensated."""
     views = shot.views
     shifts = shot.shifts
     luminances = [grey(view.colors) for view in views]

@@ -14,9 +14,9 @@ from soundini.kit.scene import Scene
 from soundini.kit.settings import RGB, rgb
 
 BRIGHTNESS_LEVELS = 12  # the lines of each level are drawn in one call
-HALOS = ((0.55, 0.8), (0.8, 5.0))  # brightness of each, and its sigma in cells of the scene's grid
-EXPOSURE = 6.0  # of the brightest line; an exposure of 1 saturates a channel by two thirds
-CHANNEL_SPILL = 0.06  # fraction of the light that reaches the channels that its colour lacks
+HALOS = ((0.55, 0.8), (0.8, 5.0))  # (brightness, sigma in pixels of ``scene.grid_size()``) of each
+EXPOSURE = 6.0  # for the brightest line; a channel's value is 1 - exp(-exposure)
+CHANNEL_SPILL = 0.06  # crosstalk into all channels, which turns bright cores white
 
 
 def draw_lines(image: np.ndarray, lines: np.ndarray, color: ArrayLike, width: float) -> None:

@@ -1,8 +1,8 @@
 """The key light, which keeps the subject of a darkened scene visible.
 
-The *subject* is the object that the user has chosen, or else the large *figures*: people, animals and vehicles. An outline from
-the scene parser is a few pixels off and loses arms, and light that ended at the outline would show that as a halo. So half of
-the light is a wide pool, and the other half fades out inside the outline.
+The *subject* is the object that the user has chosen, or else the large *figures*: people, animals and vehicles. Segmented
+outlines are a few pixels off and can miss arms, so light that ended at the outline would leave a halo. Half of the light is
+therefore a wide, soft spotlight, the *pool*. The other half fades out inside the outline.
 """
 
 import cv2
@@ -12,19 +12,19 @@ from soundini.base.pixels import LUMA, add_scaled, blur, grey, patches, scale, s
 from soundini.kit.scene import Scene
 from soundini.scene.parts import FOREGROUND
 
-MIN_COVERAGE = 0.002  # fraction of the frame below which figures are no subject
-FULL_DENSITY = 0.25  # local fraction of figures from which they get the whole light
-RELATIVE_SIZE_RANGE = (0.1, 0.7)  # to the largest figure, in which others come to get light
-CONFIDENCE_RANGE = (0.3, 0.9)  # in which a figure comes to count
-LIMB_REACH = 0.2  # side of the square in which thin parts belong to a body, in frame heights
+MIN_COVERAGE = 0.002  # minimum fraction of the frame for figures to be treated as a subject
+FULL_DENSITY = 0.25  # local coverage by figures that is needed for the full light
+RELATIVE_SIZE_RANGE = (0.1, 0.7)  # light fades in across this size, relative to the largest figure
+CONFIDENCE_RANGE = (0.3, 0.9)  # light fades in across this range of segmentation confidence
+LIMB_REACH = 0.2  # side of the dilation that gives limbs their body's weight, in frame heights
 DESATURATION = 0.3
 NEIGHBOURHOOD_SIGMA = 0.06  # frame heights
-MAX_GAP = 0.4  # width of the holes in a figure that the pool fills, in frame heights
+MAX_GAP = 0.4  # maximum width of the holes in a figure that the pool fills, in frame heights
 POOL_SIGMA = 0.13  # frame heights
-POOL_SHARE = 0.5  # of the light
+POOL_SHARE = 0.5  # fraction of the light that is in the pool
 INNER_FADE_SIGMA = 0.022  # frame heights
 KEY_GAIN = 0.88  # fraction of its filmed light that the subject keeps
-LIT_SIDE_GAIN = 0.14  # in addition
+LIT_SIDE_GAIN = 0.14  # added to that fraction on the side that faces the light
 
 
 def has_subject(scene: Scene) -> bool:
@@ -39,31 +39,31 @@ def light_subject(
     amount: float,
     side: float,
 ) -> None:
-    """Give the subject its filmed light back, in place, tinted by a colour.
+    """Restore the subject's original brightness in place, tinted by a colour.
 
     Args:
-        sky: where the pool must not fall.
+        sky: the matte of the sky, which the pool does not light.
         side: where the light comes from, from -1 for the left to 1.
     """
     subject = scene.coarse(scene.subject)
-    cells = len(subject)
+    height = len(subject)
     # Fill gaps softly. A morphological closing would join two figures all at once when they come near each other.
-    gap = round(MAX_GAP * cells) | 1
+    gap = round(MAX_GAP * height) | 1
     left, right = (cv2.blur(subject, (gap, 1), anchor=(end, 0)) for end in (gap - 1, 0))
     filled = np.clip(2 * np.minimum(left, right), subject, 1)
-    rounded = blur(filled, NEIGHBOURHOOD_SIGMA * cells)
+    rounded = blur(filled, NEIGHBOURHOOD_SIGMA * height)
     weight = np.ones_like(rounded) if scene.thing else _importance(scene)
-    pool = blur(weight * filled, POOL_SIGMA * cells)
+    pool = blur(weight * filled, POOL_SIGMA * height)
     pool *= POOL_SHARE * float(weight.max()) / (float(pool.max()) + 1e-3)
-    inside = weight * smoothstep(blur(subject, INNER_FADE_SIGMA * cells), 0.35, 0.85) * (1 - pool)
+    inside = weight * smoothstep(blur(subject, INNER_FADE_SIGMA * height), 0.35, 0.85) * (1 - pool)
     # Dim the pool on bright surroundings, or a white wall would outshine the subject.
     luminance = grey(scene.coarse(scene.picture))
     subject_luminance = float(np.average(luminance, weights=weight * subject + 1e-6))
     excess = np.maximum(luminance / (subject_luminance + 0.05), 1)
-    outshines = blur(excess, NEIGHBOURHOOD_SIGMA * cells)
+    outshines = blur(excess, NEIGHBOURHOOD_SIGMA * height)
     pool *= 1 / outshines**2
     slope = cv2.Sobel(rounded, cv2.CV_32F, 1, 0, scale=1 / 8)
-    facing = np.tanh(-4 * NEIGHBOURHOOD_SIGMA * cells * side * slope)
+    facing = np.tanh(-4 * NEIGHBOURHOOD_SIGMA * height * side * slope)
     gain = scene.enlarged(KEY_GAIN + LIT_SIDE_GAIN * facing)
     alpha, inside = scene.enlarged(amount * pool), scene.enlarged(amount * inside)
     for box in patches(sky, 0):
@@ -76,7 +76,7 @@ def light_subject(
 
 
 def _importance(scene: Scene) -> np.ndarray:
-    """Weigh the figures around each coarse cell as a subject: by their size, their confidence and their place in the frame."""
+    """Return a coarse weight map of the figures that should be lit, from their size, confidence and distance to the centre."""
     shares = scene.coarse_parts(*FOREGROUND)
     sigma = NEIGHBOURHOOD_SIGMA * len(shares)
     density, squares, cubes = (blur(shares**power, sigma) for power in (1, 2, 3))

@@ -24,20 +24,20 @@ from soundini.kit.ground import ground_noise
 from soundini.kit.scene import Scene
 from soundini.scene.parts import FOREGROUND, LIVING, total_share
 
-MIN_GROUND_ALPHA = 0.04  # below which wetness is not visible
+MIN_GROUND_ALPHA = 0.04  # pixels with less ground are skipped, since wetness would be invisible
 WET_ABSORPTION = 0.22  # fraction of the light that wet ground loses
-PUDDLE_ABSORPTION = 0.15  # in addition
+PUDDLE_ABSORPTION = 0.15  # additional loss in puddles
 NEAR_REFLECTANCE = 0.16  # of smooth wet ground
-FAR_REFLECTANCE = 0.25  # in addition, at a grazing angle
-PUDDLE_REFLECTANCE = 0.38  # in addition
-GRASS_GREENNESS = (0.01, 0.05)  # range of green over red and blue, in which ground becomes grass
-ROUGHNESS_RANGE = (0.04, 0.13)  # of local contrast, in which ground stops reflecting
+FAR_REFLECTANCE = 0.25  # added towards the horizon, where the view is grazing
+PUDDLE_REFLECTANCE = 0.38  # added in puddles
+GRASS_GREENNESS = (0.01, 0.05)  # reflections fade out across this excess of green over red and blue
+ROUGHNESS_RANGE = (0.04, 0.13)  # reflections fade out across this range of local contrast
 
 SNOW_DEPTH = 1.7  # at the full amount; 0.45 covers smooth ground
 SNOW_ON_PLANTS = 0.32  # fraction of that depth that plants and slopes hold
-SNOW_ON_WALLS = 0.08  # and that other things hold
+SNOW_ON_WALLS = 0.08  # the same for all other objects
 
-RING_GROUPS = 5  # which start one after the other
+RING_GROUPS = 5  # groups of rings with staggered start times
 RINGS_PER_GROUP = 130  # at the full amount
 RING_SECONDS = 0.55
 RING_RADIUS = 17.0  # units, of the largest ring in the lowest row
@@ -82,7 +82,7 @@ def wet_ground(image: np.ndarray, scene: Scene, amount: float, rings: bool) -> N
 
 
 def _suspected_figures(scene: Scene) -> np.ndarray:
-    """Return a small field of where the parser only suspects a person or an animal. A reflection would erase them."""
+    """Return a small field of uncertain detections of people and animals, which a reflection would erase."""
     share = total_share(scene.layers.shares, *LIVING)
     near = cv2.dilate(share, np.ones((5, 5), np.uint8))
     return smoothstep(share, 0.03, 0.18) * smoothstep(near, 1.0, 0.7)
@@ -100,27 +100,27 @@ def dry_land(scene: Scene) -> np.ndarray:
 
 
 def _smoothness(scene: Scene, ground: np.ndarray) -> np.ndarray:
-    """Return how well the ground mirrors when it is wet, in [0, 1], at the resolution of ``ground``."""
+    """Estimate how reflective the ground is when wet, in [0, 1], at the resolution of ``ground``."""
     size = ground.shape[::-1]
     green = cv2.extractChannel(scene.filmed[:: max(1, round(2 * scene.unit))], 1)
     colors = scene.layers.pyramid.shrunk(size)
     mean, square = (cv2.blur(shrink(each, size), (2, 2)) for each in (green, green * green))
-    spread = (square - mean * mean).clip(0, 1)
-    # The edges of people do not count as roughness.
+    variance = (square - mean * mean).clip(0, 1)
+    # Exclude the edges of people from the roughness.
     front = scene.coarse_parts(*FOREGROUND)
     free = 1.001 - cv2.resize(cv2.dilate(front, np.ones((3, 3), np.uint8)), size)
-    rough = cv2.blur(free * np.sqrt(spread) / np.maximum(mean, 0.1), (9, 9))
+    rough = cv2.blur(free * np.sqrt(variance) / np.maximum(mean, 0.1), (9, 9))
     rough /= cv2.blur(free, (9, 9))
     smooth = 1 - smoothstep(rough, *ROUGHNESS_RANGE)
     grass = colors[..., 1] - np.maximum(colors[..., 0], colors[..., 2])
     smooth *= 1 - smoothstep(cv2.blur(grass, (5, 5)), *GRASS_GREENNESS)
-    # Slopes and meadows are rough nearly everywhere. What is smooth on them, such as a rock, is not a mirror.
-    flat = float((smooth * ground).sum() / max(float(ground.sum()), 1))
-    return smooth * float(np.clip(2.8 * flat - 1, 0, 1))
+    # Slopes and meadows are rough nearly everywhere. A smooth patch on them, such as a rock, must not reflect.
+    smooth_fraction = float((smooth * ground).sum() / max(float(ground.sum()), 1))
+    return smooth * float(np.clip(2.8 * smooth_fraction - 1, 0, 1))
 
 
 def _reflect_in_ground(image: np.ndarray, ground: np.ndarray) -> np.ndarray:
-    """Return the blurred image that wet ground shows of what stands on it."""
+    """Return the blurred reflection of the objects that stand on wet ground."""
     columns = np.broadcast_to(np.arange(ground.shape[1], dtype=np.float32), ground.shape)
     reflection = warp(image, mirrored_rows(ground), columns)
     return cv2.GaussianBlur(reflection, (3, 5), 0.55, sigmaY=0.8)
@@ -152,7 +152,7 @@ def cover_with_snow(
     capacity += ground
     # Light places face the sky, so they are covered first. Blades, stones and twigs stand out of thin snow.
     grain = np.clip(detail / np.maximum(base, 0.2), -0.35, 0.35)
-    # The edges of people do not count as grain.
+    # Exclude the edges of people from the grain.
     near_front = blur(scene.coarse_parts(*FOREGROUND), 1)
     grain *= scene.enlarged(np.clip(1 - 4 * near_front, 0, 1))
     unevenness = cv2.blur(np.abs(grain), (2 * round(10 * unit) + 1,) * 2)
@@ -162,7 +162,7 @@ def cover_with_snow(
     depth = SNOW_DEPTH * amount**2 * capacity - 0.35 + unevenness + 1.1 * grain
     alpha = blur(smoothstep(depth, -0.1, 0.45), 0.6)
     alpha *= capacity > 0.03
-    # Snow lies on the upper edge of all that is solid.
+    # Add snow along the top edges of solid objects.
     up = max(1, round(2.5 * unit))
     ledges = amount * solid[up:] * (1 - solid[:-up])
     np.maximum(alpha[up:], ledges, out=alpha[up:])

@@ -28,7 +28,7 @@ TINY_SIZE = (36, 64)
 FLASH_TEST_FPS = 24
 SATURATED_RED_SHARE = 0.8
 RED_FLASH_STEP = 0.2  # distance in the chromaticity diagram of CIE 1976
-SCREEN_BLACK = 0.002  # linear light of a black screen, without which black has no chromaticity
+SCREEN_BLACK = 0.002  # linear black level of a screen, added so that black has a chromaticity
 
 SCENES = {
     "street": (
@@ -73,10 +73,10 @@ def sample_scene(name: str = "street") -> Scene:
 def check_effect(effect: Effect) -> None:
     """Raise an ``AssertionError`` unless an effect keeps the contract.
 
-    It has a description, and draws frames of any shape and content, with and without a region. A frame depends on its scene
-    alone, which it leaves as it was. A larger amount changes more, and a tiny one hardly anything. Each setting has a help
-    text, and changes the frame. It does not flash more than three times a second by itself, even with all settings at their
-    maximum.
+    The effect must have a description, and draw frames of any shape and content, with and without a region. It must be
+    deterministic, and must not modify the scene. A larger amount must change the frame more, and a tiny amount hardly at all.
+    Each setting must have a help text and a visible result. During a steady sound, the effect must not flash more than three
+    times a second, even with all settings at their maximum.
     """
 
     def require(condition: object, requirement: str) -> None:
@@ -117,7 +117,7 @@ def check_effect(effect: Effect) -> None:
             changes = (np.abs(a - b).max() > 0.01 for a, b in zip(others, images, strict=True))
             if not any(changes):
                 same_as_default.append(value)
-        # A choice that is made automatically equals one of the others.
+        # A default of "auto" resolves to one of the other choices, so allow one match.
         for value in same_as_default[schema["default"] == "auto" :]:
             require(False, f"the setting {name}={value} must change the picture")
     for values in ({}, _largest_settings(effect)):
@@ -126,30 +126,30 @@ def check_effect(effect: Effect) -> None:
 
 
 def flashes_a_second(images: Sequence[np.ndarray], rate: float) -> int:
-    """Return the most flashes that any large area shows within a second, as criterion 2.3.1 of WCAG 2.2 defines them.
+    """Return the maximum number of flashes per second in any large area, as criterion 2.3.1 of WCAG 2.2 defines them.
 
-    A flash is two opposite changes of the relative luminance by a tenth, or of saturated red. An area is large from a sixth of
-    the frame's height and width, which is a quarter of the field of view that counts. Its mean is measured.
+    A flash is two opposite changes of the relative luminance by a tenth, or of saturated red. A large area is a sixth of the
+    frame's height and width, which is a quarter of WCAG's reference field of view. Each area's mean colour is measured.
 
     Args:
         images: ``[H, W, 3]`` in [0, 1].
-        rate: images a second.
+        rate: frames per second.
     """
     colors = np.array([area_colors(srgb_to_linear(image)).reshape(-1, 3) for image in images])
     from_red = _distance_from_red(colors + SCREEN_BLACK)
-    of_luminance = _reversals(luminance_of(colors), FLASH_LUMINANCE_STEP)
-    changes = np.hstack([of_luminance, _reversals(from_red, RED_FLASH_STEP)])
-    seconds = sliding_window_view(changes, min(round(rate), len(changes)), 0)
-    return int(seconds.sum(-1).max()) // 2
+    by_luminance = _reversals(luminance_of(colors), FLASH_LUMINANCE_STEP)
+    changes = np.hstack([by_luminance, _reversals(from_red, RED_FLASH_STEP)])
+    windows = sliding_window_view(changes, min(round(rate), len(changes)), 0)
+    return int(windows.sum(-1).max()) // 2
 
 
 def _distance_from_red(colors: np.ndarray) -> np.ndarray:
     """Return how far each area of ``[T, areas, 3]`` is from its reddest chromaticity, or 0 if that is not saturated."""
     xyz = cv2.cvtColor(colors.astype(np.float32), cv2.COLOR_RGB2XYZ)
-    places = (xyz @ (4, 9j, 0)) / (xyz @ (1, 15, 3))  # u' + i v'
+    chromaticities = (xyz @ (4, 9j, 0)) / (xyz @ (1, 15, 3))  # u' + i v'
     red = colors[..., 0] / colors.sum(-1)
-    reddest = np.take_along_axis(places, red.argmax(0)[None], 0)
-    return np.abs(places - reddest) * (red.max(0) >= SATURATED_RED_SHARE)
+    reddest = np.take_along_axis(chromaticities, red.argmax(0)[None], 0)
+    return np.abs(chromaticities - reddest) * (red.max(0) >= SATURATED_RED_SHARE)
 
 
 def _reversals(values: np.ndarray, step: float) -> np.ndarray:
@@ -170,7 +170,7 @@ def _largest_settings(effect: Effect) -> dict[str, Any]:
 
 
 def _flashes_in_steady_sound(effect: Effect, values: dict[str, Any]) -> int:
-    """Return how often a second an effect flashes by its own clock. No limit on the sound's onsets can prevent that."""
+    """Count the flashes per second that an effect makes without any onset. Limiting the rate of onsets cannot prevent these."""
     image = detailed_picture()
     layers = Layers(sample_scene().layers.shares[:, ::3, ::3], image)
     settings = effect.settings.model_validate(values)
@@ -181,14 +181,14 @@ def _flashes_in_steady_sound(effect: Effect, values: dict[str, Any]) -> int:
 
 
 def _odd_scenes() -> Iterator[Scene]:
-    """Yield small and narrow frames that were not parsed, or that the parser made nonsense of."""
+    """Yield edge cases: small and narrow frames, with no segmentation or with a random one."""
     rng = np.random.default_rng(0)
     nonsense = rng.dirichlet(np.ones(len(PARTS)), (9, 12)).astype(np.float32).transpose(2, 0, 1)
     for size in ((17, 96), (96, 17), (64, 64)):
         image = rng.random((*size, 3), np.float32)
-        whole = np.ones(size, np.float32)
+        ones = np.ones(size, np.float32)
         for layers in (unknown(image), Layers(nonsense, image)):
-            for amount, matte in ((0.02, whole), (1.0, whole), (1.0, np.tril(whole))):
+            for amount, matte in ((0.02, ones), (1.0, ones), (1.0, np.tril(ones))):
                 yield Scene(image, layers, matte, amount, 3, Moment(1.0, age=0.2))
 
 

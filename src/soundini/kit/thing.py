@@ -11,17 +11,17 @@ import numpy as np
 
 from soundini.base.pixels import smoothstep
 
-TRAILING_SPEED = 0.5  # frame heights a second, at which flames and smoke trail far behind
-SURROUNDINGS_REACH = 0.3  # frame heights beyond the object
+TRAILING_SPEED = 0.5  # object speed (frame heights a second) at which ``lean`` nears its limit
+SURROUNDINGS_REACH = 0.3  # margin of ``surroundings`` around the object, in frame heights
 
 
 @dataclass(frozen=True, eq=False)
 class Thing:
-    """A chosen object in one frame. Lengths are pixels, measured on the whole matte, so a ragged edge does not shake them.
+    """A selected object in one frame. Lengths are pixels. They come from image moments, so a ragged edge causes no jitter.
 
     Args:
         matte: ``[H, W]`` in [0, 1], with its own soft edge.
-        velocity: through the scene (right, down), frame heights a second.
+        velocity: relative to the scene (right, down), in frame heights per second.
     """
 
     matte: np.ndarray
@@ -45,7 +45,7 @@ class Thing:
 
     @property
     def reach(self) -> tuple[float, float]:
-        """Half of its height and of its width."""
+        """Half of the object's height and half of its width."""
         high, wide = (self._moments[name] / self._moments["m00"] for name in ("mu02", "mu20"))
         return max(1.0, 3 * high) ** 0.5, max(1.0, 3 * wide) ** 0.5
 
@@ -55,11 +55,11 @@ class Thing:
         return -float(np.tanh(self.velocity[0] / TRAILING_SPEED))
 
     def points(self, across: np.ndarray, down: np.ndarray) -> np.ndarray:
-        """Return rows and columns that stay on the thing while it moves and changes its shape, ``[N, 2]``.
+        """Return rows and columns that stay on the object while it moves and changes its shape, ``[N, 2]``.
 
         Args:
-            across: fraction of the thing that is left of each point, ``[N]``.
-            down: fraction of it that is above the point, in the columns around it.
+            across: fraction of the object's area to the left of each point, ``[N]``.
+            down: fraction of its area above the point, in the columns around it.
         """
         columns = _quantile(self.matte.sum(0), across)
         offsets = np.arange(self.matte.shape[1])[:, None] - columns
@@ -70,7 +70,7 @@ class Thing:
 
     @cached_property
     def surroundings(self) -> np.ndarray:
-        """A soft region around the thing, which is open above: ``[H, W]``."""
+        """A soft matte around the object, which extends to the top of the frame: ``[H, W]``."""
         height, width = self.matte.shape
         (row, column), (high, wide) = self.centre, self.reach
         below = np.maximum(np.arange(height, dtype=np.float32) - row, 0)
@@ -80,6 +80,6 @@ class Thing:
 
 
 def _quantile(weights: np.ndarray, shares: np.ndarray) -> np.ndarray:
-    """Return the positions before which some fractions of the total weight lie."""
+    """Return weighted quantiles: the positions at which the cumulative weight reaches the fractions ``shares``."""
     total = np.cumsum(weights, dtype=float)
     return np.interp(np.clip(shares, 0.01, 0.99) * total[-1], total, np.arange(len(total)))

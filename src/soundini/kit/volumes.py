@@ -1,4 +1,4 @@
-"""What fills the air: haze, fog that thickens with distance, and a ceiling of clouds.
+"""Atmosphere: haze, fog that thickens with distance, and a ceiling of clouds.
 
 :class:`~soundini.kit.Canvas` draws with these. A *field* is an array with one value a pixel that covers the frame, at any
 resolution. A *unit* is a pixel of a frame that is 540 pixels high.
@@ -17,20 +17,20 @@ from soundini.kit.scene import Scene
 from soundini.scene.parts import PARTS
 
 CLOUD_SPACING = 5  # units between the points at which clouds are computed
-FOG_SPACING = 2  # and fog
-LAND_ABOVE_RANGE = (0.12, 0.05)  # frame heights of land above a place, in which it becomes sky
-SKY_CONFIDENCE_RANGE = (0.62, 0.8)  # in which the parser's sky comes to count
+FOG_SPACING = 2  # the same for fog
+LAND_ABOVE_RANGE = (0.12, 0.05)  # sky with this much land above it (frame heights) is rejected
+SKY_CONFIDENCE_RANGE = (0.62, 0.8)  # the sky fades in across this segmentation confidence
 
 
 class Air:
-    """Haze in front of a frame. It holds the fraction of the frame that shows through, and the light of one colour that is added.
+    """Haze of one colour in front of a frame, stored as a transmittance and the brightness of the added light.
 
-    Fields of any size are stretched over the frame. The air is only as fine as the finest of them.
+    Fields of any size are stretched over the frame. The haze is stored at the resolution of the largest field so far.
     """
 
     def __init__(self, color: np.ndarray) -> None:
         self.color = color
-        self._kept = np.ones((1, 1), np.float32)
+        self._kept = np.ones((1, 1), np.float32)  # transmittance
         self._added = np.zeros((1, 1), np.float32)
 
     def brighten(self, factor: np.ndarray) -> None:
@@ -40,22 +40,22 @@ class Air:
         self._added *= factor
 
     def cover(self, alpha: np.ndarray, light: np.ndarray | float) -> None:
-        """Put more haze of a given brightness in front."""
+        """Composite another layer of haze in front, with the opacity ``alpha`` and the brightness ``light``."""
         alpha, light = self._match_sizes(alpha, light)
         for box in patches(alpha, 0):
             self._kept[box] *= 1 - alpha[box]
             cv2.accumulateProduct(light[box] - self._added[box], alpha[box], self._added[box])
 
     def over(self, image: np.ndarray) -> np.ndarray:
-        """Return the frame seen through the air."""
-        seen = _stretch(tint(self._added, self.color), image.shape)
-        kept = _stretch(self._kept, image.shape)
+        """Return the image with the haze composited over it."""
+        result = _stretch(tint(self._added, self.color), image.shape)
+        transmittance = _stretch(self._kept, image.shape)
         for rows in strips(image):
-            add_scaled(seen[rows], image[rows], kept[rows])
-        return seen
+            add_scaled(result[rows], image[rows], transmittance[rows])
+        return result
 
     def _match_sizes(self, *fields: np.ndarray | float) -> list[np.ndarray]:
-        """Bring the air and some fields to one size."""
+        """Resize the haze and the given fields to the largest of their sizes."""
         arrays = [np.atleast_2d(np.asarray(each, np.float32)) for each in fields]
         size = np.max([each.shape for each in (self._kept, *arrays)], 0).tolist()
         self._kept, self._added = (
@@ -73,9 +73,9 @@ def _stretch(values: np.ndarray, shape: Sequence[int]) -> np.ndarray:
 
 
 def open_sky(scene: Scene) -> np.ndarray:
-    """Return the matte of the sky, without darker things that are too fine for the scene parser, such as twigs.
+    """Return the matte of the sky, without darker things that are too fine for the segmentation, such as twigs.
 
-    Haze below a slope does not count as sky, and neither does a bright wall of which the parser is unsure.
+    Two kinds of false detection are rejected: haze below a slope, and bright walls with a low confidence.
     """
     share = scene.coarse_parts("sky")
     slopes = scene.coarse_parts("mountain", "ground")
@@ -109,14 +109,14 @@ def fog_alpha(scene: Scene, sky: np.ndarray, density: float, gusts: float) -> np
     distance = np.clip(not_sky - ground - front, 0, 1) * (0.35 + 0.4 * mountain) + sky
     distance += (1 - cv2.resize(nearness(scene)[:, None], (1, size[1]))) ** 2 * ground
     if gusts:
-        cell = (60 * scene.unit, 200 * scene.unit)
-        drifts = scene.noise("drifts", cell, scene.grid(12), speed=0.6)
+        feature_size = (60 * scene.unit, 200 * scene.unit)
+        drifts = scene.noise("drifts", feature_size, scene.grid(12), speed=0.6)
         distance *= cv2.resize(1 + gusts * (drifts - 0.5), size)
     return np.clip(density * distance * not_sky, 0, 1)
 
 
 def cloud_thickness(scene: Scene, sky: np.ndarray, roughness: float) -> np.ndarray:
-    """Return a small field around 0.5 of clouds that drift, and shrink towards the horizon.
+    """Return the thickness of drifting clouds, which shrink towards the horizon: a small field with values around 0.5.
 
     Args:
         roughness: how much fine structure the clouds have.
@@ -137,8 +137,8 @@ def cloud_thickness(scene: Scene, sky: np.ndarray, roughness: float) -> np.ndarr
     bank = scene.noise("bank", (1.6, 1.9), at, period=20)
     warped = (at[0] + 0.35 * bank, at[1] + 0.35 * bank)
 
-    def billows(name: str, cell: float, period: float) -> np.ndarray:
-        noise = scene.noise(name, (1.2 * cell, 0.8 * cell), warped, period=period, octaves=2)
+    def billows(name: str, size: float, period: float) -> np.ndarray:
+        noise = scene.noise(name, (1.2 * size, 0.8 * size), warped, period=period, octaves=2)
         return np.abs(2 * noise - 1)
 
     bumps = 1.1 * billows("heaps", 0.55, 14)

@@ -1,11 +1,11 @@
-"""Where the sea and rivers lie in a scene, and what their water covers. Sampled water uses these functions too.
+"""Place the sea or a river in a scene, and compute what its water covers. Water sampled by diffusion uses this module too.
 
 The *nearness* of a row is the size of things there, relative to the frame's lowest row; *figures* are people, animals and
 vehicles. Waves raise the water, so a pixel shows a point of the surface that belongs to a nearer row. ``shown_rows`` holds
 that row for each pixel.
 
-Shapes: ``r`` counts the rows from the water's first one to the bottom of the frame. ``R`` continues below the frame, from where
-waves can rise into it. ``w`` counts every ``scene.layers.step``-th column, because waves are wider than high.
+Shapes: ``r`` is the number of rows from the water's top to the bottom of the frame. ``R`` adds a margin below the frame, for
+waves that rise into view. ``w`` is the frame's width divided by ``scene.layers.step``, because waves are wider than high.
 """
 
 from collections.abc import Iterator
@@ -36,45 +36,43 @@ from soundini.scene.layers import Foreground
 from soundini.scene.legs import find_dry_part
 from soundini.scene.parts import FOREGROUND, total_share
 
-MIN_WATER_COVERAGE = (
-    0.2  # fraction of a region from which its own water gets waves, and no flood comes
-)
+MIN_WATER_COVERAGE = 0.2  # a region with more filmed water gets waves on it, instead of a flood
 MIN_GROUND_COVERAGE = 0.1  # fraction of a region that must be ground for water to cover it
-MAX_WADING_FRACTION = 0.25  # fraction of a figure's height that water covers at most
+MAX_WADING_FRACTION = 0.25  # maximum fraction of a figure's height that water covers
 UNSEEN_SKY_COLOR = np.array([0.88, 0.95, 1.0], np.float32)  # relative to the frame's highlights
 
-# Water in front of a scene without ground.
+# Foreground water, the fallback for a scene without ground. See ``Basin.in_front``.
 FRONT_COVERAGE = 0.38  # fraction of the region that it covers at the full amount
 FRONT_EYE_LEVEL = 0.14  # frame heights from its far edge up to its horizon
 FRONT_WATERLINE = 0.88  # row below which people are under water, in frame heights
-FRONT_VISIBLE_DEPTH = 0.1  # frame heights below that row to which they are still seen
+FRONT_VISIBLE_DEPTH = 0.1  # frame heights below that row over which people fade out
 
 # Lengths in frame heights.
-ROWS_BELOW_FRAME = 0.22  # from which waves can rise into the frame
-ROWS_ABOVE_EDGE = 0.14  # which waves can reach above the far edge of water in front
-BULGE_WIDTH = 0.05  # within which a thing counts as being as high as its neighbouring columns
+ROWS_BELOW_FRAME = 0.22  # margin for waves that rise into the frame
+ROWS_ABOVE_EDGE = 0.14  # margin for waves that rise above the far edge of foreground water
+BULGE_WIDTH = 0.05  # window in which an object's top is taken from its highest column
 
 # Lengths in pixels of a frame that is 540 pixels high.
-SLIVER_WIDTH = 30.0  # below which ground outside the region does not push the water back
-LEG_REACH = 130.0  # within which the legs that carry a pixel are looked for
+SLIVER_WIDTH = 30.0  # narrower strips of ground outside the region create no shore
+LEG_REACH = 130.0  # search radius for the legs that support a pixel
 
-OVERHANG_RANGE = (1.0, 2.0)  # height above its legs, in water depths, at which a thing overhangs
-MAX_WALL_SLOPE = 0.7  # of the line along which a wall meets the ground
-FOOT_LENGTH = 0.2  # relative to the height of its figure
-CUT_OFF_DEPTH = 0.5  # frame heights below the frame at which a figure stands, per width of its cut
+OVERHANG_RANGE = (1.0, 2.0)  # clearance, in water depths, at which a part is treated as overhanging
+MAX_WALL_SLOPE = 0.7  # maximum slope of the line along which a wall meets the ground
+FOOT_LENGTH = 0.2  # width of a foot, relative to the figure's height
+CUT_OFF_DEPTH = 0.5  # depth of cropped feet below the frame, in frame heights per crop width
 
 
 @dataclass(frozen=True)
 class Basin:
-    """The place of water in a scene.
+    """The area of a scene that the water fills.
 
     Args:
         first: the row of the frame at which the water begins.
         near: the nearness of each row from there on, ``[R]``.
-        has_water: whether the scene has water of its own there.
-        in_front: whether no ground is seen, so that the water lies in front of everything but people.
-        far_edge: the row at which water in front ends, counted from ``first``.
-        waterline: the row of the frame below which water in front covers people.
+        has_water: whether the footage already shows water there.
+        in_front: whether this is *foreground water*: no ground is visible, so the water lies in front of everything but people.
+        far_edge: the row at which foreground water ends, relative to ``first``.
+        waterline: the row of the frame below which foreground water covers people.
         is_portrait: whether the water lies in front because people fill the bottom of the frame.
     """
 
@@ -93,10 +91,10 @@ class Basin:
 
 
 def find_basin(scene: Scene, is_portrait: bool = False) -> Basin:
-    """Choose the first possible place: the scene's own water, its ground, or in front of everything.
+    """Place the water on the filmed water if there is enough, else on the ground, else in the foreground.
 
     Args:
-        is_portrait: whether the shot is a portrait. The scraps of ground beside one are too small for water.
+        is_portrait: whether the shot is a portrait. The scraps of ground beside its subject are too small for water.
     """
     height, layout = scene.size[0], scene.layout
     is_portrait = is_portrait and not scene.has_region
@@ -133,7 +131,7 @@ def find_basin(scene: Scene, is_portrait: bool = False) -> Basin:
 
 
 def filmed_water(scene: Scene, basin: Basin) -> np.ndarray:
-    """Return where the scene has water of its own, from -1 on land to 1: ``[R, w]``."""
+    """Return a signed matte of the water in the footage, from -1 on land to 1 on water: ``[R, w]``."""
     height, width = scene.size
     size = len(range(0, width, scene.layers.step)), height
     # Spray and thin things make no holes in the water.
@@ -153,12 +151,12 @@ def rim_height(scene: Scene, basin: Basin) -> np.ndarray:
     """Raise the ground towards the region's edge, so that water ends at a shore there and is not cut off.
 
     Returns:
-        The height in pixels of the lowest row, ``[r, w]``. It is a single 0 if the edge does not cross the ground.
+        The added height, ``[r, w]``, in pixels at a nearness of 1. It is a single 0 if the edge does not cross the ground.
     """
     region, ground = scene.matte > 0.05, scene.ground
     if region.all():
         return np.zeros((1, 1), np.float32)
-    # Slivers of ground along legs and walls do not count. They come and go from frame to frame.
+    # Ignore slivers of ground along legs and walls, which flicker from frame to frame.
     side = round(SLIVER_WIDTH * scene.unit) | 1
     outside = (~region & (ground > 0.5)).view(np.uint8)
     inside = cv2.morphologyEx(outside, cv2.MORPH_OPEN, np.ones((side, side))) == 0
@@ -166,9 +164,9 @@ def rim_height(scene: Scene, basin: Basin) -> np.ndarray:
         return np.zeros((1, 1), np.float32)
     noise = scene.noise("rim", 60 * scene.unit)
     distance = distance_inside(inside) * scene.enlarged(0.1 + 1.8 * noise)
-    reach = min(0.15 * min(scene.box_size), 0.5 * float((distance * region * ground).max()))
+    slope_width = min(0.15 * min(scene.box_size), 0.5 * float((distance * region * ground).max()))
     distance = distance[basin.first :, :: scene.layers.step]
-    return 0.4 * scene.size[0] * (1 - smoothstep(distance / max(reach, 1), 0, 1))
+    return 0.4 * scene.size[0] * (1 - smoothstep(distance / max(slope_width, 1), 0, 1))
 
 
 def find_shown_rows(projected: np.ndarray) -> np.ndarray:
@@ -193,7 +191,7 @@ def find_shown_rows(projected: np.ndarray) -> np.ndarray:
 
 
 def sample_rows(shown_rows: np.ndarray, *fields: np.ndarray) -> list[np.ndarray]:
-    """Return what each pixel shows of up to four fields of the surface. The fields may be narrower than ``shown_rows``."""
+    """Sample up to four fields of the surface at ``shown_rows``. The fields may be narrower than ``shown_rows``."""
     columns = _column_map(*fields[0].shape, shown_rows.shape[1])[: len(shown_rows)]
     packed = pack_channels([field.astype(np.float32, copy=False) for field in fields])
     values = read(packed, shown_rows, columns)
@@ -207,10 +205,10 @@ def _column_map(height: int, field_width: int, width: int) -> np.ndarray:
 
 
 def covered(scene: Scene, basin: Basin, shown_rows: np.ndarray, wet: np.ndarray) -> np.ndarray:
-    """Return the alpha of the water, ``[r, W]``. Water hides whatever stands behind the point of it that a pixel shows.
+    """Return the alpha of the water, ``[r, W]``. At each pixel, the water hides whatever stands farther away.
 
     Args:
-        wet: how much water there is at that point, in [0, 1]: ``[r, w]``.
+        wet: the water's coverage before occlusion, in [0, 1]: ``[r, w]``.
     """
     size = scene.size[1], len(shown_rows)
     if basin.in_front:
@@ -228,13 +226,13 @@ def covered(scene: Scene, basin: Basin, shown_rows: np.ndarray, wet: np.ndarray)
 def submerged(
     scene: Scene, contact: np.ndarray, shown_rows: np.ndarray, lapping: float = 1.0
 ) -> np.ndarray:
-    """Return how much of what stands on a surface is below its water or its grass, ``[r, W]``.
+    """Return the matte of the parts of objects that are sunk into a surface such as water or grass, ``[r, W]``.
 
-    What has no foot of its own stays dry, such as a table top or somebody who jumps.
+    Whatever does not touch the surface stays dry, such as a table top or somebody who jumps.
 
     Args:
         contact: see :meth:`~soundini.kit.Scene.contact_with`.
-        lapping: how high a wall is covered at most, in frame heights.
+        lapping: the maximum height to which a wall is covered, in frame heights.
     """
     sunk = _find_submerged(scene, contact, shown_rows, lapping)
     return cv2.resize(sunk, (scene.size[1], len(shown_rows)))
@@ -252,17 +250,17 @@ def _find_submerged(
     water_rows, labels = shown_rows + first, figures.labels[first:]
     # Water passes in front of something in few places, so only those are computed.
     is_reached, is_figure = (water_rows + 1 > contact) & ~is_surface, labels > 0
-    # What the frame cuts off stands far below the frame.
+    # Objects that the frame's bottom crops are assumed to stand far below it.
     contact = np.where(contact < height, contact, np.float32(2 * height))
-    reach = np.ones((1, 2 * round(LEG_REACH * scene.unit / step) + 1), np.uint8)
+    kernel = np.ones((1, 2 * round(LEG_REACH * scene.unit / step) + 1), np.uint8)
     sunk = np.zeros(shown_rows.shape, np.float32)
 
     if (part := (is_reached & ~is_figure).any(1)).any():
-        foot, legs = contact[part], _legs_of_things(contact[part], reach, MAX_WALL_SLOPE * step)
+        foot, legs = contact[part], _legs_of_things(contact[part], kernel, MAX_WALL_SLOPE * step)
         overhang = (legs - foot) / (np.abs(water_rows[part] - rows[part]) + 2)
         feet = lerp(foot, legs, smoothstep(overhang, *OVERHANG_RANGE))
         top = cv2.erode(tops[part], np.ones((1, round(BULGE_WIDTH * height / step) | 1), np.uint8))
-        is_narrow = cv2.morphologyEx(is_surface[part].view(np.uint8), cv2.MORPH_CLOSE, reach) > 0
+        is_narrow = cv2.morphologyEx(is_surface[part].view(np.uint8), cv2.MORPH_CLOSE, kernel) > 0
         deepest = np.minimum(
             MAX_WADING_FRACTION * (foot - top), np.where(is_narrow, height, lapping * height)
         )
@@ -270,35 +268,35 @@ def _find_submerged(
         sunk[part] = (depth + 1).clip(0, 1) * ~is_figure[part]
 
     if box := box_above((is_reached & is_figure).view(np.uint8), 0):
-        box = box[0], slice(max(0, box[1].start - reach.size), box[1].stop + reach.size)
-        numbers = labels[box].astype(np.intp)
-        feet = _feet_of_figures(figures, numbers, contact[box], reach, step)
+        box = box[0], slice(max(0, box[1].start - kernel.size), box[1].stop + kernel.size)
+        box_labels = labels[box].astype(np.intp)
+        feet = _feet_of_figures(figures, box_labels, contact[box], kernel, step)
         waterlines = (figures.bottom - MAX_WADING_FRACTION * (figures.bottom - figures.top)).astype(
             np.float32
         )
-        depth = np.minimum(water_rows[box] - feet, rows[box[0]] - waterlines.take(numbers))
+        depth = np.minimum(water_rows[box] - feet, rows[box[0]] - waterlines.take(box_labels))
         sunk[box] += (depth + 1).clip(0, 1) * is_figure[box]
 
     for dry in _dry_parts_of_animals(scene):
         sunk *= 1 - cv2.resize(dry, figures.labels.shape[::-1])[first:]
-    # The soft edge of a thing is as wet as the thing.
+    # Give the soft edge of an object the same value as its inside.
     np.maximum(sunk, is_surface, out=sunk)
     return cv2.copyTo(cv2.erode(sunk, np.ones((3, 3), np.uint8)), is_surface.view(np.uint8), sunk)
 
 
-def _legs_of_things(contact: np.ndarray, reach: np.ndarray, max_slope: float) -> np.ndarray:
-    """Return the row on which the legs stand that may carry each pixel.
+def _legs_of_things(contact: np.ndarray, kernel: np.ndarray, max_slope: float) -> np.ndarray:
+    """Return for each pixel the ground row of the nearby legs that may support it, such as those of a table.
 
-    A wall meets the ground along a slant. What overhangs has legs on both sides, or a steeper step beside it.
+    A wall meets the ground along a slant. An overhang has legs on both sides, or a step in ``contact`` that is steeper.
     """
     slant = max_slope * np.arange(contact.shape[1], dtype=np.float32)
     left = np.maximum.accumulate(contact + slant, 1) - slant
     right = np.maximum.accumulate((contact - slant)[:, ::-1], 1)[:, ::-1] + slant
-    return np.maximum(cv2.morphologyEx(contact, cv2.MORPH_CLOSE, reach), np.maximum(left, right))
+    return np.maximum(cv2.morphologyEx(contact, cv2.MORPH_CLOSE, kernel), np.maximum(left, right))
 
 
 def _feet_of_figures(
-    figures: Foreground, labels: np.ndarray, contact: np.ndarray, reach: np.ndarray, step: int
+    figures: Foreground, labels: np.ndarray, contact: np.ndarray, kernel: np.ndarray, step: int
 ) -> np.ndarray:
     """Return the row on which each pixel of a figure stands. A raised leg is as deep in the water as the foot next to it."""
 
@@ -307,9 +305,9 @@ def _feet_of_figures(
 
     height = len(figures.labels)
     soles = np.where(figures.last < height - 2, figures.last + 1, 2 * height)
-    nearest = cv2.blur(cv2.dilate(contact, reach), (reach.size // 2 | 1, 1))
+    nearest = cv2.blur(cv2.dilate(contact, kernel), (kernel.size // 2 | 1, 1))
     feet = np.maximum(np.minimum(nearest, per_pixel(soles)), contact)
-    # If the frame cuts off no more than a foot, the figure stands on its last row. The more it cuts, the farther below.
+    # If the frame cuts off no more than a foot, the figure stands on the last row. A wider cut puts its feet farther below.
     cuts = step * np.bincount(figures.labels[-1], minlength=len(soles))
     beyond = CUT_OFF_DEPTH * (cuts / (figures.last - figures.top + 1) - FOOT_LENGTH).clip(0)
     jumps = (figures.bottom - figures.last).clip(0)
@@ -317,7 +315,7 @@ def _feet_of_figures(
 
 
 def _dry_parts_of_animals(scene: Scene) -> Iterator[np.ndarray]:
-    """Yield where water must not cover each animal that the parser sees, since the animal may have lowered its head."""
+    """Yield for each detected animal the matte that must stay dry, since the animal may have lowered its head."""
     animals = total_share(scene.layers.shares, "animal")
     for figure in scene.layers.figures or ():
         alpha = shrink(figure.alpha, animals.shape[::-1])
@@ -331,7 +329,7 @@ def pour(
     """Composite water in place over an image, which holds the lowest rows of the frame.
 
     Args:
-        colors: of the water in some of the image's ``rows``, at any size.
+        colors: the water's image for the slice ``rows`` of ``image``, at any resolution.
     """
     figures = scene.layers.front[-len(alpha) :][rows]
     image, alpha = image[rows], alpha[rows]
@@ -349,10 +347,10 @@ def daylight(scene: Scene) -> np.ndarray:
     unseen_sky = lerp(highlights, highlights.max() ** 0.7 * UNSEEN_SKY_COLOR, 0.8)
     sky = shrink(scene.coarse_parts("sky"), (64, 36))[..., None]
     light = ((small * sky).mean((0, 1)) + 0.03 * unseen_sky) / (sky.mean() + 0.03)
-    # The parser can take a dark background for sky.
+    # A dark background can be misclassified as sky.
     return np.maximum(light, 0.8 * unseen_sky).astype(np.float32)
 
 
 def sunlight(sky_color: np.ndarray) -> np.ndarray:
-    """Return the light on white things in the open, which is less blue than the sky."""
+    """Return the colour of white surfaces in daylight, which is less blue than the sky."""
     return lerp(sky_color, sky_color.max(), 0.8)

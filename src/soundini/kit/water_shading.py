@@ -19,29 +19,29 @@ from soundini.kit.mirror import SPACING, mirror_image, sample_reflection
 from soundini.kit.scene import Scene
 from soundini.kit.water import Basin, daylight, sunlight
 
-MIN_REFLECTANCE = 0.04  # when water is seen from above
+MIN_REFLECTANCE = 0.04  # when looking straight down
 OVERHEAD_SKY_COLOR = np.array([0.85, 1.2, 1.7], np.float32)  # relative to the brightest daylight
-REFLECTION_SHIFT_DOWN = 1.8  # frame heights, at a slope of 1
+REFLECTION_SHIFT_DOWN = 1.8  # displacement of the reflection at a slope of 1, in frame heights
 REFLECTION_SHIFT_RIGHT = 0.2
 ROUGH_REFLECTION_SPACING = 8  # units between the points of the roughest water's reflection
-FROTH_TILE = 512  # units along the side of whitewater's texture
-FROTH_ASPECT = 1.4  # width of its heaps, relative to their height
-FROTH_VELOCITIES = ((30.0, 9.0), (-16.0, -13.0))  # of its two layers (down, right), units a second
+FROTH_TILE = 512  # side of the whitewater's texture, in units
+FROTH_ASPECT = 1.4  # width of its heaps of bubbles, relative to their height
+FROTH_VELOCITIES = ((30.0, 9.0), (-16.0, -13.0))  # (down, right) per layer, units a second
 FROTH_SHADOW_COLOR = (0.36, 0.44, 0.47)
-WET_DARKENING = 0.42  # fraction of its value that wet ground loses
-OPAQUE_MURK = 0.97  # from which the ground below is not seen
-REFRACTION_UNITS = 90.0  # by which a slope of 1 displaces the ground below
-WASH_HEIGHT = 14.0  # units of foam in front of what stands in the water
+WET_DARKENING = 0.42  # fraction of its brightness that wet ground loses
+OPAQUE_MURK = 0.97  # water at least this opaque hides the ground completely
+REFRACTION_UNITS = 90.0  # displacement of the ground below at a slope of 1
+WASH_HEIGHT = 14.0  # height of the foam in front of figures in the water, in units
 
 
 @dataclass(frozen=True)
 class Surface:
-    """What each pixel shows of the water, in some ``rows`` of it. The slopes and the body may have fewer columns than the foam.
+    """The water's properties per pixel, in the slice ``rows``. The slopes and the body may have fewer columns than the foam.
 
     Args:
         slope_down: above 0 where the surface faces the camera.
         body: the light that comes up from below the surface, with three channels.
-        foam: how much foam there is: threads near 0, and a blanket from 1 on.
+        foam: how much foam there is: thin threads near 0, and full coverage at 1 and above.
         lace: the pattern of the foam, see :func:`soundini.kit.waves.foam_texture`.
         whitewater: how far the foam stands up as whitewater, in [0, 1].
         froth: the pattern of whitewater in all rows, see :func:`froth_pattern`.
@@ -86,7 +86,7 @@ def find_wet_rows(alpha: np.ndarray) -> slice | None:
 
 
 def _whitewater_height(alpha: np.ndarray) -> int:
-    """Return the rows over which whitewater casts a shadow."""
+    """Return the length in rows of the shadow that whitewater casts."""
     return max(1, len(alpha) // 40)
 
 
@@ -104,10 +104,10 @@ def shade_water(
     light: Daylight,
     roughness: float,
 ) -> np.ndarray:
-    """Return the image of a surface, no longer in linear light.
+    """Shade a surface, and return its image in display values instead of linear light.
 
     Args:
-        roughness: by waves that are too fine to be seen, in [0, 1].
+        roughness: the strength of waves that are too fine to resolve, in [0, 1].
     """
     height, near = scene.size[0], basin.near[surface.rows, None]
     spacing = max(SPACING, ROUGH_REFLECTION_SPACING * roughness)
@@ -127,7 +127,7 @@ def shade_water(
 
 
 def _fresnel(angle: np.ndarray) -> np.ndarray:
-    """Return the reflectance of water at angles between the view and the surface, after Schlick."""
+    """Return the reflectance of water at the given grazing angles, by Schlick's approximation."""
     return MIN_REFLECTANCE + 0.85 * np.square(np.square(np.clip(1 - angle, 0, 1)))
 
 
@@ -169,14 +169,14 @@ def froth_pattern(scene: Scene, shape: tuple[int, ...]) -> list[np.ndarray]:
 
 @lru_cache(maxsize=2)
 def _tile_froth(size: tuple[int, int], margin: tuple[int, int]) -> Sequence[np.ndarray]:
-    """Resize the froth's two fields, and repeat them into a margin, so that any shift of them is a view."""
+    """Resize the froth's two fields, and pad them by wrapping, so that any shifted crop is a slice without a copy."""
     tile = cv2.resize(_froth_texture(), size)
     return cv2.split(cv2.copyMakeBorder(tile, 0, margin[1], 0, margin[0], cv2.BORDER_WRAP))
 
 
 @cache
 def _froth_texture() -> np.ndarray:
-    """Return heaps of bubbles of all sizes and the light from above on them, around 0: ``[FROTH_TILE, FROTH_TILE, 2]``."""
+    """Generate a zero-mean texture of bubbly heaps, as their height and their lighting: ``[FROTH_TILE, FROTH_TILE, 2]``."""
     noise = np.fft.rfft2(np.random.default_rng(0).standard_normal((FROTH_TILE, FROTH_TILE)))
     frequencies = np.hypot(np.fft.fftfreq(FROTH_TILE)[:, None], np.fft.rfftfreq(FROTH_TILE))
     heaps, lit = np.zeros((2, FROTH_TILE, FROTH_TILE))
@@ -201,8 +201,8 @@ def show_ground(
 
     Args:
         first: the row of the frame at which the fields begin.
-        slopes: of the surface, down and right. They refract the view of the ground.
-        murk: how much of the ground the water hides, in [0, 1].
+        slopes: the surface's slopes, down and right. They refract the view of the ground.
+        murk: the water's opacity, in [0, 1].
     """
     shallow = np.flatnonzero(((murk > 0) & (murk < OPAQUE_MURK)).any(1))
     if not len(shallow):
@@ -218,7 +218,7 @@ def show_ground(
 
 
 def filmed_water_color(scene: Scene, basin: Basin, width: int) -> np.ndarray:
-    """Return the colour of the scene's own water without its ripples, ``[r, width, 3]``."""
+    """Return the colour of the water in the footage, with its ripples blurred away: ``[r, width, 3]``."""
     color = blur(np.square(scene.coarse(scene.picture)), 1)
     return cv2.resize(color, (width, scene.size[0]))[basin.first :]
 
@@ -239,6 +239,6 @@ def foam_at_figures(scene: Scene, alpha: np.ndarray, width: int) -> np.ndarray:
     above = cv2.blur(dry, (1, side), anchor=(0, side - 1))
     # Foam gathers below the lower end of a figure, not along its sides.
     ends = cv2.blur(np.maximum(above - dry, 0), (2 * side + 1, side))
-    # There is none below a belly or a hand that is far above the water.
+    # Remove the foam below a belly or a hand that is far above the water.
     below = cv2.blur(dry, (2 * side + 1, 2 * side), anchor=(side, 0))
     return cv2.resize(np.clip(5 * ends - 8 * below, 0, 1), (width, len(alpha)))

@@ -16,8 +16,8 @@ from soundini.base.seeds import Draws
 from soundini.kit.ground import Plane
 
 TILE = 256  # pixels along each side
-FOAM_HOLE_COUNTS = (90, 700)  # of large and of small holes in a tile
-REFRACTION_PIXELS = 9.0  # by which waves deflect light on its way down
+FOAM_HOLE_COUNTS = (90, 700)  # numbers of large and of small holes per tile
+REFRACTION_PIXELS = 9.0  # standard deviation of the light's deflection by waves, for caustics
 MIP_LEVELS = 5  # each has a quarter of the rows and half of the columns of the one before
 
 
@@ -26,10 +26,10 @@ def _spectrum(seed: int, length: float) -> tuple[np.ndarray, ...]:
     """Return the spectrum of a wind sea in a tile of ``length`` metres, for a real inverse FFT.
 
     Returns:
-        strengths of the waves that travel one way and the other, their angular speeds, and wave numbers down and right.
+        The amplitudes of the forward and backward waves, their angular frequencies, and the wave numbers down and right.
     """
-    numbers = (2 * np.pi * TILE / length * np.fft.fftfreq(TILE)).astype(np.float32)
-    down, right = np.meshgrid(numbers, numbers, indexing="ij")
+    wave_numbers = (2 * np.pi * TILE / length * np.fft.fftfreq(TILE)).astype(np.float32)
+    down, right = np.meshgrid(wave_numbers, wave_numbers, indexing="ij")
     k = np.hypot(down, right)
     k[0, 0] = 1
     longest = 2 * np.pi * 5 / length
@@ -37,11 +37,11 @@ def _spectrum(seed: int, length: float) -> tuple[np.ndarray, ...]:
     strength *= np.where(down > 0, 0.25 + (down / k) ** 2, 0.1)  # most come towards the camera
     strength[0, 0] = 0
     rng = Draws(seed, "wind sea").rng
-    wave_tile = strength * (rng.normal(size=k.shape) + 1j * rng.normal(size=k.shape))
-    wave_tile /= np.sqrt((np.abs(k * wave_tile) ** 2).sum()) / TILE**2
-    opposite = np.roll(wave_tile[::-1, ::-1], 1, (0, 1)).conj()
+    amplitudes = strength * (rng.normal(size=k.shape) + 1j * rng.normal(size=k.shape))
+    amplitudes /= np.sqrt((np.abs(k * amplitudes) ** 2).sum()) / TILE**2
+    opposite = np.roll(amplitudes[::-1, ::-1], 1, (0, 1)).conj()
     half = slice(None), slice(0, TILE // 2 + 1)
-    forward = (wave_tile[half] / 2).astype(np.complex64)
+    forward = (amplitudes[half] / 2).astype(np.complex64)
     backward = (opposite[half] / 2).astype(np.complex64)
     return forward, backward, np.sqrt(9.8 * k[half]), down[half], np.abs(right[half])
 
@@ -50,10 +50,10 @@ def wave_tile(seed: int, time: float, length: float = 12.0) -> np.ndarray:
     """Return the height of waves at a time, and their slopes down and to the right.
 
     Args:
-        length: of the tile's side, in metres. Longer waves are faster.
+        length: the tile's side in metres. Longer waves are faster.
 
     Shape:
-        returns ``[3, TILE, TILE]``: height with a deviation of about 1, slopes of about 0.7.
+        returns ``[3, TILE, TILE]``: the standard deviation is about 1 for the height, and 0.7 for the slopes.
     """
     forward, backward, speed, down, right = _spectrum(seed, length)
     # In double precision, so that the phase stays exact late in a video.
@@ -127,7 +127,7 @@ def project_tile(
     """Repeat a tile over a plane. Far away it is blurred, so that nothing is finer than a pixel.
 
     Args:
-        length: of the tile, away from the camera and to the right.
+        length: the tile's depth and width on the plane.
         moved: how far the tile has moved, to the right and towards the camera.
 
     Shape:
@@ -155,7 +155,7 @@ def project_tile(
         y = plane.away[part, None] + np.float32(moved[1])
         y = y if plane.away_offset is None else y - plane.away_offset[part]
         y = _wrap_to_tile(y, length[0], mip_height)
-        # OpenCV is much slower where it has to look across a border.
+        # Pad the tile, because OpenCV is much slower when it interpolates across a border.
         padded = cv2.copyMakeBorder(packed, 0, 2, 0, 2, cv2.BORDER_WRAP)
         values = read(padded, np.broadcast_to(y, x.shape), x)
         for channel, total in enumerate(projected[:, part]):
@@ -169,7 +169,7 @@ def pack_channels(fields: Sequence[np.ndarray] | np.ndarray) -> np.ndarray:
 
 
 def _wrap_to_tile(distances: np.ndarray, length: float, pixels: int) -> np.ndarray:
-    """Turn distances on a plane into pixels of a tile that repeats after a length, in place."""
+    """Convert distances on the plane, in place, to pixel coordinates in a tile that repeats every ``length``."""
     distances *= 1 / length
     distances -= np.floor(distances)
     distances *= pixels

@@ -1,6 +1,6 @@
 """The effect ``applause``: confetti falls behind and in front of people, while cameras flash.
 
-Every piece moves by a formula of the time and its own random numbers, so frames can be drawn in any order. Points are complex
+Each piece's position depends only on the time and its random numbers, so frames can be drawn in any order. Points are complex
 numbers: column + i row. A *unit* is a pixel of a frame that is 540 pixels high.
 """
 
@@ -21,17 +21,17 @@ PALETTES = {
     "pink": ("#ff5c9d", "#ffa3c7", "#ffd6e6", "#e8245f", "white"),
 }
 FLASH_COLOR = (0.9, 0.95, 1.0)
-FLASH_GAP_SECONDS = 0.2  # from one camera's flash to the next, on average
+FLASH_GAP_SECONDS = 0.2  # mean interval between camera flashes
 FLASH_DECAY_SECONDS = 0.08
 FLARE_RADIUS = 140  # units
-FLASHES_PER_BRIGHT_ONE = 4  # few flashes light the whole scene, so that it is safe to watch
+FLASHES_PER_BRIGHT_ONE = 4  # only every fourth flash lights the whole scene, to avoid seizures
 
 SQUARE_CORNERS = np.array([-1 - 1j, 1 - 1j, 1 + 1j, -1 + 1j]) / 2
-FALL_SPEED = 0.3  # frame heights a second, for a piece of the usual length
+FALL_SPEED = 0.3  # frame heights per second, for a piece of USUAL_LENGTH
 USUAL_LENGTH = 10.0  # units
-RESTING_DISTANCE = 0.6  # frame heights of further fall for which a landed piece stays
-LYING_ASPECT = 0.4  # height of a lying piece relative to its width
-GLINT_WHITE = 0.55  # which a piece gains when it faces the light
+RESTING_DISTANCE = 0.6  # frame heights added to the fall's cycle, during which landed pieces rest
+LYING_ASPECT = 0.4  # vertical foreshortening of a piece that lies on the ground
+GLINT_WHITE = 0.55  # fraction of white mixed into a piece that faces the light
 
 
 @dataclass(frozen=True)
@@ -39,9 +39,9 @@ class ConfettiLayer:
     """The confetti at one range of distances.
 
     Args:
-        name: another name gives other pieces.
-        count: of pieces in a square of the frame's height.
-        lengths: of the farthest and of the nearest piece, in units.
+        name: seeds the random pieces.
+        count: the number of pieces in a square frame.
+        lengths: the lengths of the farthest and of the nearest piece, in units.
         defocus: the sigma of their blur, in units.
         lands: whether they come to rest on the ground.
     """
@@ -91,10 +91,10 @@ def applause(scene: Scene[ApplauseSettings], canvas: Canvas) -> None:
     canvas.picture = scale(canvas.picture, scene.enlarged(1 + scene.amount * exposure))
     behind = scene.behind(0)
     canvas.light(settings.flashes * flares * behind, FLASH_COLOR)
-    look = palette, settings.density, settings.size
-    _draw_confetti(scene, BEHIND_PEOPLE, *look).lay_over(canvas.picture, behind)
+    style = palette, settings.density, settings.size
+    _draw_confetti(scene, BEHIND_PEOPLE, *style).lay_over(canvas.picture, behind)
     for layer in IN_FRONT:
-        _draw_confetti(scene, layer, *look).lay_over(canvas.picture)
+        _draw_confetti(scene, layer, *style).lay_over(canvas.picture)
 
 
 def _camera_flashes(scene: Scene) -> tuple[np.ndarray, float]:
@@ -122,7 +122,7 @@ def _camera_flashes(scene: Scene) -> tuple[np.ndarray, float]:
 
 
 def _flare(y: np.ndarray, x: np.ndarray) -> np.ndarray:
-    """Return a bright point with a halo and four rays, which end at a distance of 1."""
+    """Return a lens flare: a bright point with a halo and four rays, which fade out at a radius of 1."""
     distance = np.hypot(y, x)
     rays = np.exp(-np.abs(y) / 0.01) + 0.7 * np.exp(-np.abs(x) / 0.009 - 2 * distance)
     halo = 2.5 * np.exp(-distance / 0.06) + 0.4 * np.exp(-distance / 0.4)
@@ -132,7 +132,7 @@ def _flare(y: np.ndarray, x: np.ndarray) -> np.ndarray:
 def _draw_confetti(
     scene: Scene, layer: ConfettiLayer, palette: np.ndarray, density: float, size: float
 ) -> Sheet:
-    """Draw a layer of confetti in the colours ``[K, 3]``. A smaller amount shows some of the pieces of a larger one."""
+    """Draw a layer of confetti in the colours ``[K, 3]``. As the amount grows, more pieces fade in."""
     height, width = scene.size
     count = round(layer.count * density * width / height)
     random = scene.draws(layer.name).rng.random((count, 8))

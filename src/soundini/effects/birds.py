@@ -15,8 +15,8 @@ from soundini.kit.open_sky import MIN_SKY_COVERAGE, choose_open_column, distant_
 SUNLIGHT_COLOR = (1.0, 0.76, 0.42)
 DARK_PLUMAGE = (0.13, 0.11, 0.12)
 WHITE_PLUMAGE = (1.0, 0.97, 0.92)
-BRIGHT_BACKGROUND = 0.55  # luminance on which white birds would be lost
-FLOCK_SIZE = 20  # birds in a square of the frame's height
+BRIGHT_BACKGROUND = 0.55  # luminance above which white birds would be hard to see
+FLOCK_SIZE = 20  # number of birds in a square frame
 WING_LENGTHS = (8.0, 21.0)  # units, of the farthest and of the nearest bird of the flock
 FLIGHT_SPEED = 7.0  # wing lengths a second
 MOTION_BLUR = 2.5 + 2.5j  # width + i height, in units
@@ -42,7 +42,7 @@ WING_OUTLINE = np.array(
 )  # fmt: skip
 WRIST_POSITION = 0.43  # wing lengths from the body, at which a wing bends
 STROKE_ANGLE = 0.75  # radians by which a wing rises and falls
-HAND_LAG = 0.9  # radians of a beat by which the outer part of a wing follows the inner
+HAND_LAG = 0.9  # phase lag of the outer wing behind the inner wing, in radians
 FAR_WING_LIGHT = 0.72
 
 
@@ -81,7 +81,7 @@ def birds(scene: Scene[BirdSettings], canvas: Canvas) -> None:
 
 
 def draw_flying_birds(scene: Scene[BirdSettings], canvas: Canvas) -> None:
-    """Draw only the birds, in the light and the focus of the scene. Sampled edits use this too."""
+    """Draw only the birds, in the light and the focus of the scene. Also used as an overlay on diffusion edits."""
     amount = canvas.amount = weather_amount(scene.amount)
     color = rgb(scene.sites) * ambient_light(scene).clip(max=1)
     defocus = max(0.5 + scene.close_up, background_defocus(scene))
@@ -93,7 +93,7 @@ def draw_flying_birds(scene: Scene[BirdSettings], canvas: Canvas) -> None:
 
 
 def _draw_flock(scene: Scene[BirdSettings], sheet: Sheet, color: np.ndarray, amount: float) -> None:
-    """Draw birds that cross the frame along a wavy line, and then come in again on the other side."""
+    """Draw birds that cross the frame along a wavy line, and wrap around at its sides."""
     height, width = scene.size
     count = round(FLOCK_SIZE * scene.settings.density * max(1.0, width / height))
     along, altitude, depth, phase, rank = scene.draws("flock").rng.random((count, 5)).T
@@ -110,7 +110,7 @@ def _draw_flock(scene: Scene[BirdSettings], sheet: Sheet, color: np.ndarray, amo
         0.18 + 0.55 * altitude + 0.16 * np.sin(wave) + 0.04 * np.sin(2 * time + 40 * phase)
     )
     row = sky_rows * depth_in_sky
-    # The birds follow a camera that tilts only a little, or they would soon be out of sight.
+    # Limit how far a tilt of the camera shifts the birds, or they would soon be out of sight.
     row += scene.box[0].start + 0.3 * sky_rows * np.tanh(down / (0.3 * sky_rows))
     heading = 1 + 0.5j * sky_rows / height * np.cos(wave)
     beats = phase + BEATS_PER_SECOND * (0.85 + 0.3 * altitude) * time
@@ -133,12 +133,12 @@ def _draw_startled(
     aside = (np.arange(count) + 0.6 * offset) / max(count, 1)
     heading = np.exp(-1j * (1.3 - 0.85 * aside))
     flown = height * (0.42 + 0.25 * depth) * (call.age + 0.08 * phase)
-    places = perch + 0.4 * height * (aside - 0.5) + heading * flown
+    positions = perch + 0.4 * height * (aside - 0.5) + heading * flown
     sizes = np.interp(depth, (0, 1), STARTLED_WING_LENGTHS) * scene.settings.size * scene.unit
     sizes *= 0.55 + 0.45 * np.tanh(2 * call.age)
     beats = phase + 1.5 * BEATS_PER_SECOND * call.age
     opacity = np.full(count, smoothstep(min(call.age + 0.04, STARTLED_SECONDS - call.age), 0, 0.12))
-    _draw_birds(sheet, places, heading + 0.6, sizes, beats, np.ones(count), color, opacity)
+    _draw_birds(sheet, positions, heading + 0.6, sizes, beats, np.ones(count), color, opacity)
 
 
 def _draw_birds(
@@ -157,7 +157,7 @@ def _draw_birds(
         places: column + i row, pixels.
         headings: right + i down, of any length.
         sizes: length of a wing, pixels.
-        beats: how many times the wings have beaten.
+        beats: the phase of the wing beat, in cycles.
         efforts: 1 for beating wings, 0 for gliding.
     """
     forwards = (sizes * headings / np.abs(headings))[:, None]
@@ -184,7 +184,7 @@ def _draw_birds(
 
 
 def _sun_rays(scene: Scene) -> np.ndarray:
-    """Return the glow and the rays of a low sun beyond an upper corner of the frame, ``[H, W]``. People dim them."""
+    """Return the glow and the rays of a low sun beyond an upper corner of the frame, ``[H, W]``. They are dimmer over people."""
     height, width = scene.size
     rows, columns = scene.grid(4)
     side = scene.draws("sun").rng.choice([0.02, 0.98])

@@ -1,4 +1,4 @@
-"""The effect ``fireworks``: dusk falls, and each onset opens a shell behind the skyline.
+"""The effect ``fireworks``: dusk falls, and at each onset a shell bursts behind the skyline.
 
 A *shell* is one or two spheres of *stars*, which fly apart, slow down, sink and burn out. Points are complex numbers: column +
 i row. A *unit* is a pixel of a frame that is 540 pixels high.
@@ -42,21 +42,21 @@ TWILIGHT_GAIN = (0.25, 0.27, 0.42)
 ZENITH_COLOR = (0.02, 0.025, 0.09)
 HORIZON_COLOR = (0.26, 0.2, 0.38)
 SHELL_RADIUS = 0.4  # in an open sky, in frame heights
-SKYLESS_ROOM = 0.65  # fraction of the usual room that shells have in a scene without sky
-POINTED_SIZE = 0.8  # factor on a shell at the user's point
-DISTANT_SIZE = 0.36  # factor on a distant shell
+SKYLESS_ROOM = 0.65  # factor on the space available to shells in a scene without sky
+POINTED_SIZE = 0.8  # size factor for a shell at a point that the user chose
+DISTANT_SIZE = 0.36  # size factor for a distant shell
 DISTANT_GAP_SECONDS = 0.7
-DISTANT_STRIDE = 0.618  # of the width, between distant shells; the golden ratio spreads them evenly
+DISTANT_STRIDE = 0.618  # horizontal step between distant shells; the golden ratio spreads them
 FIGURE_MARGIN = 0.12  # frame heights around people, within which the background stays bright
-HALOS = ((0.55, 4), (1.1, 26))  # brightness of each, and its sigma in units
+HALOS = ((0.55, 4), (1.1, 26))  # (brightness, sigma in units) of each halo
 
-SHELL_SECONDS = 2.6  # after which every shell has burnt out
+SHELL_SECONDS = 2.6  # maximum lifetime of a shell
 DRAG = 3.6  # per second
 SINKING_SPEED = 0.24  # radii a second, once the stars have slowed down
 TRAIL_SEGMENTS = 6
 EMBER_COLOR = np.array([1.0, 0.55, 0.2])
 GOLDEN_ANGLE = np.pi * (3 - np.sqrt(5))
-STAR_GROUPS = 3  # which burn out one after the other
+STAR_GROUPS = 3  # groups of stars that burn out one after the other
 NEAR_RADIUS = 160  # units; a smaller shell is far away, and has fewer and fainter stars
 
 
@@ -65,10 +65,10 @@ class Starburst:
     """One sphere of stars in a shell.
 
     Args:
-        stars: their number.
-        reach: as a fraction of the shell's radius.
-        trail: seconds for which the way of a star glows.
-        life: seconds until they have burnt out.
+        stars: the number of stars.
+        reach: the sphere's radius, as a fraction of the shell's radius.
+        trail: the length of each star's glowing trail, in seconds of flight.
+        life: the stars' lifetime in seconds.
     """
 
     stars: int
@@ -98,8 +98,8 @@ class Shell:
 
     Args:
         age: seconds since it burst.
-        colors: of its outer and its inner stars, ``[2, 3]``.
-        seed: chooses its kind and the ways of its stars.
+        colors: the colours of its outer and its inner stars, ``[2, 3]``.
+        seed: chooses its kind and the paths of its stars.
     """
 
     row: float
@@ -111,7 +111,7 @@ class Shell:
 
     @property
     def light(self) -> float:
-        """How brightly the shell lights the scene, from 1 to 0. The light only falls, so that a shell is one flash."""
+        """How brightly the shell lights the scene, from 1 to 0. The light only decays, so each shell is a single flash."""
         return float(np.exp(-self.age / 0.6) * (1 - self.age / SHELL_SECONDS))
 
     def draw(self, image: np.ndarray, unit: float) -> None:
@@ -146,7 +146,7 @@ class Shell:
         depth = (number + 0.5) / count
         angle = GOLDEN_ANGLE * number + rng.normal(0, 0.09, count)
         speed = np.sqrt(1 - depth**2) * rng.uniform(0.82, 1.06, count)
-        age = self.age + 0.04  # so that the frame of the bang shows it
+        age = self.age + 0.04  # so that the shell is visible in the frame of the bang
         times = np.linspace(max(0.15 * age, age - burst.trail), age, TRAIL_SEGMENTS + 1)
         flown = 1 - np.exp(-DRAG * times)
         points = burst.reach * (speed * np.exp(1j * angle))[:, None] * (0.85 * flown + 0.12 * times)
@@ -209,14 +209,14 @@ def fireworks(scene: Scene[FireworksSettings], canvas: Canvas) -> Iterator[Layer
 def _darken_backdrop(scene: Scene, canvas: Canvas, backdrop: np.ndarray) -> np.ndarray:
     """Darken the upper part of a scene without sky, and return the matte in which shells are visible there."""
     upper = 1 - smoothstep(scene.coarse_grid[0] / scene.size[0], 0.3, 0.8)
-    # The dark keeps away from figures, or it would swallow the arms that their mattes lack.
+    # Leave a margin around figures, or arms that their mattes miss would be darkened too.
     near = blur(1 - scene.coarse(backdrop), FIGURE_MARGIN * len(upper))
     canvas.paint(0.65 * upper * smoothstep(near, 0.35, 0), ZENITH_COLOR, row=0)
     return backdrop * scene.enlarged(upper)
 
 
 def _distant_shells(scene: Scene[FireworksSettings]) -> list[Shell]:
-    """Return small shells that open by the clock. They do not light the scene."""
+    """Return small shells that burst at regular intervals, independently of onsets. They do not light the scene."""
     if not scene.settings.distant:
         return []
     gap = DISTANT_GAP_SECONDS / scene.settings.distant

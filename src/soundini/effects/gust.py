@@ -31,15 +31,15 @@ LEAF_PALETTE = (
 DUST_COLOR = (0.86, 0.77, 0.63)
 BEND_DISTANCE = 34.0  # units, at the tops of trees
 LEAF_LAYERS = ((130, 5.5, 0.5, 1), (36, 15.0, 0.95, 1.5), (3.5, 42.0, 1.9, 7))
-"""From far to near: the number of leaves in a square frame, half their length in units, their relative speed, and their blur."""
-SHUTTER_SECONDS = 0.007  # over which leaves are blurred
-SAMPLED_LEAF_SCALE = 0.8  # of leaves that fly over a sampled edit
+"""One tuple per layer, from far to near: leaves in a square frame, half length in units, relative speed, blur in units."""
+SHUTTER_SECONDS = 0.007  # exposure time for the leaves' motion blur
+SAMPLED_LEAF_SCALE = 0.8  # size factor for leaves that are overlaid on a diffusion edit
 SAMPLED_SHUTTER_SECONDS = 0.014
 WIND_SPEED = 1.25  # frame heights a second
 
 LEAF_RIB = (-1.35, -0.9, -0.78, -0.45, -0.05, 0.35, 0.7, 1.1, -0.9)
-"""Positions of the outline's corners, from stalk to tip and back."""
-LEAF_EDGE = (0, 0.04, 0.3, 0.52, 0.55, 0.4, 0.17, 0, -0.03)  # distance of each from the rib
+"""The position along the rib of each corner of a half leaf, from stalk to tip and back."""
+LEAF_EDGE = (0, 0.04, 0.3, 0.52, 0.55, 0.4, 0.17, 0, -0.03)  # each corner's distance to the rib
 LEAF_CURVE = 0.12
 LEAF_FOLD = 0.45  # radians by which each half rises from the rib
 
@@ -80,7 +80,7 @@ def gust(scene: Scene[GustSettings], canvas: Canvas) -> None:
 
 
 def draw_flying_leaves(scene: Scene[GustSettings], canvas: Canvas) -> None:
-    """Draw only leaves, for a sampled edit: small ones, blurred as a camera would film them."""
+    """Draw only small, motion-blurred leaves, as an overlay on a diffusion edit."""
     canvas.amount = scene.amount
     for layer in (0, 1):
         _draw_leaves(canvas, scene, layer, 1, SAMPLED_LEAF_SCALE, SAMPLED_SHUTTER_SECONDS)
@@ -111,8 +111,8 @@ def _draw_leaves(
     number, length, speed, softness = LEAF_LAYERS[layer]
     height, width = scene.size
     unit = fragment_unit(scene)
-    wanted = number * scene.settings.leaves * canvas.amount * max(width / height, 0.8)
-    random = scene.draws("leaves", layer).rng.random((int(np.ceil(wanted)), 8))
+    count = number * scene.settings.leaves * canvas.amount * max(width / height, 0.8)
+    random = scene.draws("leaves", layer).rng.random((int(np.ceil(count)), 8))
     column, row, pace, phase, spin, size, kind, loops = random.T
     right, down = scene.moment.moved
     time = scene.moment.time
@@ -126,7 +126,7 @@ def _draw_leaves(
     along = direction * np.real(wrap_around(scene, points, margin)) / (230 * unit)
     points += 90j * unit * np.sin(along - 1.9 * time + 2 * layer)
     # The last leaves grow from nothing, so that none pops up when the wind rises.
-    grown = np.clip((wanted - np.arange(len(random))) / (0.2 * wanted + 0.5), 0, 1)
+    grown = np.clip((count - np.arange(len(random))) / (0.2 * count + 0.5), 0, 1)
     flip = (5 + 9 * spin) * time + 20 * phase
     turn = direction * (9 * pace - 3) * time + 30 * phase
     halves, lit = _fold_leaves(scale * length * unit * (0.6 + 0.7 * size) * grown, flip, turn)

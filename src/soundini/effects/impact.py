@@ -30,15 +30,15 @@ from soundini.kit.sites import place_at_motion
 from soundini.kit.strokes import add_glowing_lines, draw_strokes
 from soundini.scene.parts import FOREGROUND
 
-FLASH_DECAY_SECONDS = 0.11  # in which the flash falls to a third, and likewise below
+FLASH_DECAY_SECONDS = 0.11  # time constant of an exponential decay, like the next four
 JOLT_DECAY_SECONDS = 0.13
 RAY_DECAY_SECONDS = 0.22
-WAVE_DECAY_SECONDS = 0.3  # of the wave's speed
+WAVE_DECAY_SECONDS = 0.3  # for the shock wave's speed
 DUST_DECAY_SECONDS = 0.6
-LIFE_SECONDS = 3.0  # after which nothing is left
+LIFE_SECONDS = 3.0  # age after which nothing is drawn
 WAVE_DISPLACEMENT = 30.0  # units
 DUST_COLOR = (0.84, 0.79, 0.7)
-FLASH_WIDTH = 0.48  # relative to the reach of the wave
+FLASH_WIDTH = 0.48  # relative to the shock wave's final radius
 RAY_COUNT = 90
 STREAK_COUNT = 70
 
@@ -98,11 +98,11 @@ def impact(scene: Scene[ImpactSettings], canvas: Canvas) -> Iterator[Layer]:
     # The shock wave is a ring that refracts the frame like a lens.
     front = (distance - 0.95 * radius) / (0.022 + 0.05 * radius)
     crest = np.exp(-np.minimum(front**2, 30))
-    push = -2.3 * WAVE_DISPLACEMENT * wave * front * crest
-    push = push * smoothstep(distance, 0, 0.15) / distance
-    around = blur(shrink(scene.layers.front, distance.shape[::-1]), WAVE_DISPLACEMENT / 4)
-    push *= 1 - 0.9 * np.minimum(4 * around, 1)  # heads keep their shape
-    canvas.refract(push * down, push * right)
+    displacement = -2.3 * WAVE_DISPLACEMENT * wave * front * crest
+    displacement = displacement * smoothstep(distance, 0, 0.15) / distance
+    near_figures = blur(shrink(scene.layers.front, distance.shape[::-1]), WAVE_DISPLACEMENT / 4)
+    displacement *= 1 - 0.9 * np.minimum(4 * near_figures, 1)  # heads keep their shape
+    canvas.refract(displacement * down, displacement * right)
 
     yield "light"
     angle = np.arctan2(down, right)
@@ -124,7 +124,7 @@ def impact(scene: Scene[ImpactSettings], canvas: Canvas) -> Iterator[Layer]:
 
 
 def _raise_dust(scene: Scene, canvas: Canvas, row: float, column: float, radius: float) -> None:
-    """Let a ring of dust run over the ground, from the place below the impact."""
+    """Draw a ring of dust that spreads over the ground from the point below the impact."""
     height = scene.size[0]
     rows, columns = scene.coarse_grid
     ground = scene.coarse_parts("ground", "water")

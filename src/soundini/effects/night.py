@@ -22,20 +22,20 @@ MOONLIGHT_GAIN = (0.22, 0.34, 0.52)
 ZENITH_COLOR = (0.015, 0.045, 0.14)
 HORIZON_COLOR = (0.16, 0.3, 0.5)
 FAR_FIREFLIES = (55, 1.2)
-"""Their number in a square of the frame's height, and their radius in units."""
+"""The number of fireflies in a square frame, and their radius in units."""
 NEAR_FIREFLIES = (12, 2.3)
 WANDER_DISTANCE = 26.0  # units
 BLINK_SECONDS = 2.2
-ONSET_GAIN = 0.8  # on the fireflies over a sampled edit
+ONSET_GAIN = 0.8  # extra brightness at an onset of fireflies that are overlaid on a diffusion edit
 ONSET_DECAY_SECONDS = 0.2
-FIREFLY_HALOS = ((3.5, 5), (5.0, 16))  # brightness of each, and its sigma in units
+FIREFLY_HALOS = ((3.5, 5), (5.0, 16))  # (brightness, sigma in units) of each halo
 
 STAR_CLASSES = ((1500, 0.45, 0.55), (200, 0.65, 1.1), (22, 0.95, 1.5))
-"""The number of stars in a square of the frame's height, their radius in units, and their brightness."""
+"""For each class of stars: their number in a square frame, their radius in units, and their brightness."""
 MOON_RADIUS = 21.0  # units
 MOON_COLOR = (1.0, 0.98, 0.9)
 PREFERRED_MOON_ROW = 0.15  # frame heights
-MOON_CLEARANCE = 0.8  # fraction of sky that the moon needs around it
+MOON_CLEARANCE = 0.8  # minimum fraction of sky in the moon's neighbourhood
 
 
 class NightSettings(Settings):
@@ -50,7 +50,7 @@ class NightSettings(Settings):
 
 
 def _place_moon(shot: Shot) -> list[list[float] | None]:
-    """Choose a row and a column of the first frame where the sky stays open, in frame heights, or None if there is none."""
+    """Choose a row and column where the sky stays open, or None. They are in frame heights, relative to the first frame."""
     skies = [view.parts("sky") for view in shot.views]
     sky = SceneMap.mean(skies, shot.shifts)
     rows, columns = np.indices(sky.values.shape) + sky.first[:, None, None] + 0.5
@@ -89,7 +89,7 @@ def night(scene: Scene[NightSettings], canvas: Canvas) -> Iterator[Layer]:
 
 
 def draw_fireflies(scene: Scene[NightSettings], canvas: Canvas) -> None:
-    """Draw only the fireflies, for a sampled edit. They glow brighter at each onset."""
+    """Draw only the fireflies, as an overlay on a diffusion edit. They glow brighter at each onset."""
     canvas.amount = darkness_amount(scene.amount)
     gain = 1 + ONSET_GAIN * math.exp(-scene.moment.age / ONSET_DECAY_SECONDS)
     _light_fireflies(scene, canvas, gain)

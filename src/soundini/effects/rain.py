@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from soundini.kit import Canvas, Factor, Layer, Particles, Scene, Settings, Size, Wind, effect
 
 RAIN_COLOR = (0.95, 1.0, 1.04)  # of the drops, the clouds and the mist
-KEY_LIGHT_COLOR = (0.9, 0.94, 0.97)  # which keeps people visible in the gloom
+KEY_LIGHT_COLOR = (0.9, 0.94, 0.97)  # the key light keeps people visible in the gloom
 DROPS = (
     Particles("far", 5.5, 16, 0.32, speed=0.45, opacity=0.24, hidden=0.95),
     Particles("middle", 15, 36, 0.45, speed=0.8, opacity=0.36, hidden=0.5),
@@ -46,7 +46,7 @@ def rain(scene: Scene[RainSettings], canvas: Canvas) -> Iterator[Layer]:
 
 
 def draw_drops(scene: Scene[RainSettings], canvas: Canvas) -> None:
-    """Draw only the drops. Sampled edits use this too."""
+    """Draw only the drops. They are also used as an overlay on diffusion edits."""
     settings, day = scene.settings, scene.brightness
     canvas.particles(
         DROPS,

@@ -1,7 +1,7 @@
 """Look up effects by name: the built-in ones, those of installed plug-ins, and those that a program registers.
 
-The list itself is kept in :mod:`soundini.sound.hearing.triggers`, because hearing needs the names and must not import anything
-that draws. A *trigger* is the part of an effect's declaration that concerns the sound.
+The list itself is kept in :mod:`soundini.sound.hearing.triggers`, because the audio analysis needs the names and must not import
+drawing code. A *trigger* is the part of an effect's declaration that concerns the sound.
 """
 
 from collections.abc import Mapping
@@ -36,16 +36,16 @@ def find_effect(word: str) -> Effect:
     """Return the effect with a name or synonym. Case, underscores and hyphens do not matter.
 
     Raises:
-        ConfigError: there is none, or its plug-in is broken.
+        ConfigError: no effect matches, or its plug-in is broken.
     """
     return all_effects()[find_trigger(word).name]
 
 
 def register(effect: Effect) -> Effect:
-    """Make an effect known to this process, and return it. It replaces one that was registered under its name before.
+    """Make an effect known to this process, and return it. It replaces any effect registered earlier under the same name.
 
     Raises:
-        ConfigError: a built-in effect or a plug-in has the name.
+        ConfigError: a built-in effect or a plug-in already has that name.
     """
     add_trigger(effect)
     return effect

@@ -35,38 +35,38 @@ WATER_COLOR = "#666240"
 DEEP_COLOR = (0.16, 0.18, 0.12)  # relative to the daylight, like the next two
 BUBBLY_COLOR = (0.36, 0.42, 0.33)
 CLOSE_UP_COLOR = (0.2, 0.44, 0.48)  # of deep water that has no sky to reflect
-CLEAR_DEPTH = 15.0  # units at which a third of the ground's light is left
-DAMP_HEIGHT = 34.0  # units above the water to which the banks are wet
-HOLLOW_DEPTH = 60.0  # units by which black specks lie deeper than white ground
+CLEAR_DEPTH = 15.0  # depth in units at which the ground's visibility falls to a third
+DAMP_HEIGHT = 34.0  # height of the wet band on the banks, in units
+HOLLOW_DEPTH = 60.0  # extra depth of black specks compared with white ground, in units
 FAR_BANK_HEIGHT = 22.0  # units, close to the camera
-FADE_IN_DEPTH = 70.0  # units, for water in front of a scene without ground
-LAPPING_HEIGHT = 1.5  # units by which waves run up the banks
-FILMED_WATER_DEPTH = 3.0  # factor for the scene's own water, which has no shallow banks
-RISE_PER_DEPTH = 0.1  # how far water rises on what stands in it
-ROUGHNESS = 0.35  # by waves that are too fine to be seen
+FADE_IN_DEPTH = 70.0  # units of depth over which water fades in if the scene has no ground
+LAPPING_HEIGHT = 1.5  # height to which waves run up the banks, in units
+FILMED_WATER_DEPTH = 3.0  # depth factor over water in the footage, which has no shallow banks
+RISE_PER_DEPTH = 0.1  # how high water climbs objects that stand in it, relative to its depth
+ROUGHNESS = 0.35  # strength of waves that are too fine to resolve
 FLOW_SPEED = 4.0  # relative to the effect's velocity
-MIN_RELATIVE_WIDTH = 0.22  # at a small amount
+MIN_RELATIVE_WIDTH = 0.22  # the river's width at a small amount, relative to its full width
 BANK_SLOPE = 0.3
 BANK_STEP = 4  # pixels between the points at which the shape of the banks is computed
 TURN_TOWARDS_CAMERA = 1.6  # see Course.turn
 TURN_ACROSS = 0.1
-MAX_TURN = 50.0  # of a river that runs straight ahead
+MAX_TURN = 50.0  # limit on Course.turn, for a river that runs straight ahead
 
 # Lengths in frame heights, as they appear in the frame's lowest row, and the slopes of waves.
 HALF_WIDTH = 0.8  # at the full amount
-CROSSING_DISTANCES = (0.5, 0.7, 1.0, 1.4)  # at which the river may cross the middle of the frame
+CROSSING_DISTANCES = (0.5, 0.7, 1.0, 1.4)  # candidates for Course.start
 WINDING_AMPLITUDE = 0.12
 WINDING_LENGTH = 0.45
 BANK_WOBBLE = 0.14
 BANK_WOBBLE_LENGTH = 0.22
 STANDING_WAVE_TILE = 3.6
 STANDING_WAVE_SLOPE = 0.08
-RIPPLE_TILE = 0.95  # of the ripples that run with the stream
+RIPPLE_TILE = 0.95  # tile size of the ripples that run with the stream
 RIPPLE_SLOPE = 0.075
 FOAM_TILE = 0.4
 WAVE_HEIGHT = 0.012
 RAPIDS_SIZE = (0.6, 0.3)  # length and width of a patch of whitewater
-STREAK_SIZE = (1.1, 0.04)  # and of a streak of foam
+STREAK_SIZE = (1.1, 0.04)  # length and width of a streak of foam
 
 
 class RiverSettings(Settings):
@@ -82,14 +82,14 @@ class RiverSettings(Settings):
 
 @dataclass(frozen=True)
 class Course:
-    """The middle line of a river on the ground's plane. Lengths are pixels of the frame's lowest row.
+    """The centre line of a river on the ground plane. Lengths are pixels, as they appear in the frame's lowest row.
 
     Args:
         start: how far away the line crosses the middle of the frame.
-        turn: how much farther away the line is for each step to the right.
+        turn: the line's slope: its gain in distance per unit to the right.
         amplitude: how far the line winds to either side.
         bend_length: the length of a bend, divided by 2 pi.
-        phase: of the bends.
+        phase: the phase of the bends.
     """
 
     start: float
@@ -99,7 +99,7 @@ class Course:
     phase: float
 
     def away(self, across: np.ndarray) -> np.ndarray:
-        """Return how far away the middle of the river is at points to the right."""
+        """Return the distance of the centre line at the horizontal positions ``across``."""
         winding = np.sin(across / np.float32(self.bend_length) + np.float32(self.phase))
         winding *= np.float32(self.amplitude)
         winding += np.float32(self.turn) * across
@@ -135,11 +135,11 @@ def river(scene: Scene[RiverSettings], canvas: Canvas) -> None:
     rows = np.arange(count, dtype=np.float32)[:, None]
     if not basin.has_water and not basin.in_front:
         lift += RISE_PER_DEPTH * scene.unit * np.maximum(depth, 0)
-    lift *= np.clip((count - 1 - rows) / (0.1 * scene.size[0]), 0, 1)  # nothing rises from below
+    lift *= np.clip((count - 1 - rows) / (0.1 * scene.size[0]), 0, 1)  # 0 in the bottom row
     shown_rows = rows + lift * plane.near[:, None]
     (wave_height,) = water.sample_rows(shown_rows, wave_height)
     depth, damp = _roughen_shore(scene, basin, plane, depth, wave_height)
-    # Water in front has no bank, so its far edge is out of focus.
+    # Without ground, the water lies in the foreground and has no bank, so its far edge is soft.
     wetness = smoothstep(depth, 0, FADE_IN_DEPTH if basin.in_front else 2.5)
     alpha = water.covered(scene, basin, shown_rows, wetness)
     image, opacity = canvas.picture[basin.first :], fade_in * alpha
@@ -164,7 +164,7 @@ def river(scene: Scene[RiverSettings], canvas: Canvas) -> None:
 def _color_body(
     scene: Scene, basin: Basin, rows: slice, slope: np.ndarray, foam: np.ndarray, light: Daylight
 ) -> np.ndarray:
-    """Return the light that comes up through deep water in some rows."""
+    """Return the colour of deep water without its reflection, for a slice of rows."""
     is_natural = scene.settings.color == WATER_COLOR
     deep, bubbly = (
         light.white * recolor(each, WATER_COLOR, scene.settings.color, glows=False) ** 2
@@ -187,7 +187,7 @@ def _roughen_shore(
     stains = cv2.resize(stains, (depth.shape[1], scene.size[0]))[first:]
     if basin.in_front:
         return depth + DAMP_HEIGHT * (stains - 0.5), np.zeros_like(depth)
-    # Water creeps into the dark hollows of the ground first, so that its edge is as rough as they are.
+    # Water creeps into the dark hollows of the ground first, so that its edge follows the ground's texture.
     luminance = grey(scene.picture[first:])[:, :: scene.layers.step]
     darkness = cv2.blur(luminance, (9, 9)) - luminance
     hollows = HOLLOW_DEPTH / np.sqrt(plane.near[:, None]) * darkness
@@ -275,7 +275,7 @@ def _rapids_and_streaks(
 
 
 def _channel_depth(scene: Scene, basin: Basin, course: Course, plane: Plane) -> np.ndarray:
-    """Return how deep the water is over the ground, pixels of the lowest row, ``[r, w]``. Below 0, the ground is dry."""
+    """Return the water's depth, ``[r, w]``, in pixels at the scale of the lowest row. Below 0, the ground is dry."""
     height = scene.size[0]
     if basin.has_water:
         return 0.1 * BANK_SLOPE * height * water.filmed_water(scene, basin)[: len(plane.away)]
@@ -284,7 +284,7 @@ def _channel_depth(scene: Scene, basin: Basin, course: Course, plane: Plane) -> 
     aside = np.abs(plane.away[:, None] - course.away(plane.across))
     aside /= scene.settings.size * HALF_WIDTH * height * float(np.hypot(1, course.turn))
     aside += min(1, 2 * scene.amount) * _bank_wobble(scene, plane)
-    # The river comes into sight where it is wide enough to look like a river.
+    # Taper the river away near the horizon, where it would be too narrow to recognise.
     half_width = MIN_RELATIVE_WIDTH + (1 - MIN_RELATIVE_WIDTH) * scene.amount**1.6
     half_width = lerp(-0.4, half_width, smoothstep(plane.near, 0.06, 0.12))
     depth = np.clip(half_width[:, None] - aside, -0.4, 0.35) * (BANK_SLOPE * height)
@@ -330,10 +330,10 @@ def _choose_course(scene: Scene, basin: Basin) -> Course:
         for side in ((1, -1) if draws.between(0, 1) < 0.5 else (-1, 1))
         for start in CROSSING_DISTANCES
     ]
-    return max(courses, key=lambda course: _ground_under(scene, course))
+    return max(courses, key=lambda course: _fraction_on_ground(scene, course))
 
 
-def _ground_under(scene: Scene, course: Course) -> float:
+def _fraction_on_ground(scene: Scene, course: Course) -> float:
     """Return the fraction of a course that lies on open ground in the shot's first frame."""
     height, width = scene.size
     horizon = min(scene.layout.horizon + scene.layout.rise, 0.6)

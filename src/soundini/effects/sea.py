@@ -45,38 +45,38 @@ from soundini.kit.waves import foam_texture, project_tile, wave_tile
 
 WATER_COLOR = "#29b0f0"
 DEEP_COLOR = (0.07, 0.25, 0.29)  # relative to the daylight, like the next two
-CREST_COLOR = (0.2, 0.36, 0.29)  # of thin water that light shines through
+CREST_COLOR = (0.2, 0.36, 0.29)  # colour of thin water that light shines through
 BUBBLY_COLOR = (0.3, 0.42, 0.4)
-PORTRAIT_GAIN = (0.7, 1.3, 1.75)  # on these colours in a portrait, which has no sky to reflect
-STEADY_HORIZON_AMOUNT = 0.25  # from which the horizon no longer moves with the loudness
-SHORE_SPEEDS = (0.7, 1.7)  # how fast the shore comes down the frame with the amount, at 0 and at 1
+PORTRAIT_GAIN = (0.7, 1.3, 1.75)  # RGB gain in a portrait, which has no sky to reflect
+STEADY_HORIZON_AMOUNT = 0.25  # above this amount, the horizon no longer moves with the loudness
+SHORE_SPEEDS = (0.7, 1.7)  # the shore's advance per unit of amount, at amounts 0 and 1
 BEACH_SLOPE = 0.25
 SHORE_WOBBLE = 0.4  # relative to the shore's distance
-WAVE_SLANT = 0.2  # how much nearer a wave is for each step to the right
-FACE_FRACTION = 0.26  # of a wave's length, which is its steep face
-WAVE_SECONDS = 3.4  # from one wave to the next
+WAVE_SLANT = 0.2  # how much nearer a wave is per unit to the right
+FACE_FRACTION = 0.26  # fraction of a wavelength that is the wave's steep face
+WAVE_SECONDS = 3.4  # period of the waves
 RIPPLE_SLOPE = 0.15
-CHOP_SLOPE = 0.17  # of the waves between ripples and breakers
+CHOP_SLOPE = 0.17  # slope of the medium waves, between ripples and breakers in size
 SANDBANK_STEP = 8  # columns between the points at which the size of breakers is computed
-PORTRAIT_DIP = 0.26  # of the last crest below a face, relative to the frame's shorter side
+PORTRAIT_DIP = 0.26  # how far the last crest dips below a person's face, in shorter frame sides
 DROPS = (Particles("spray", 4, 1.5, 0.55, speed=0.6), Particles("drops", 15, 3, 1.1))
 
 # Lengths in frame heights, as they appear in the frame's lowest row.
 MAX_DEPTH = 0.13
-EBB_LENGTH = 0.3  # over which a flood falls to the ground, at the bottom of the frame
+EBB_LENGTH = 0.3  # a flood's height falls to 0 over this distance at the bottom of the frame
 SHORE_WOBBLE_WIDTH = 0.4
 WAVELENGTH = 1.45
 WAVE_HEIGHT = 0.19
-SANDBANK_TILE = (22.0, 24.0)  # depth and width of the pattern by which breakers differ
-SANDBANK_DRIFT = 0.25  # to the right, in a second
+SANDBANK_TILE = (22.0, 24.0)  # depth and width of the noise that varies the breakers
+SANDBANK_DRIFT = 0.25  # that noise's drift to the right per second
 RIPPLE_TILE = 0.8
 CHOP_TILE = 3.0
 CHOP_HEIGHT = 0.011
 FOAM_TILE = 0.6
-SPRAY_HEIGHT = 0.05  # to which whitewater is thrown above a crest
-SWELL_LENGTH = 0.4  # of the heaves in the last crest of a portrait
+SPRAY_HEIGHT = 0.05  # maximum height of whitewater above a crest
+SWELL_LENGTH = 0.4  # wavelength of the undulation along the last crest of a portrait
 SWELL_HEIGHT = 0.09
-MIST_HEIGHT = 0.2  # above that crest
+MIST_HEIGHT = 0.2  # height of the mist above that crest
 
 
 class SeaSettings(Settings):
@@ -121,9 +121,7 @@ def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
     """Let the sea come in from the horizon, with breakers, until it covers the ground."""
     steady = replace(scene, amount=min(1.0, scene.amount / STEADY_HORIZON_AMOUNT))
     basin = water.find_basin(steady, scene.sites > 0.5)
-    if (
-        basin.is_portrait
-    ):  # the sea passes in front of people, so that no fault of their matte shows
+    if basin.is_portrait:  # draw the sea in front of people, which hides errors of their matte
         basin = replace(basin, waterline=0)
     count = scene.size[0] - basin.first
     if count < 4:
@@ -155,7 +153,7 @@ def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
         smooth = waves.translucency, waves.slope_down, waves.slope_right
         translucency, down, right = water.sample_rows(shown_rows[wet, ::2], *smooth)
         waves = Breakers(depth[wet], translucency, down, right, foam[wet], whitewater[wet])
-        # Ripples follow the waves only in part, or they would be drawn out on each steep face.
+        # Ripples follow the waves only in part, or they would be stretched on each steep face.
         plane = plane.displaced(wet, lerp(rows[wet], shown_rows[wet], 0.35))
         _add_ripples_and_foam(scene, waves, plane, tile, foam_at_figures(scene, alpha, width)[wet])
         body = _color_body(scene, basin, wet, waves, light)
@@ -166,20 +164,20 @@ def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
 
 
 def _project(scene: Scene, tile: np.ndarray, plane: Plane, length: float) -> np.ndarray:
-    """Repeat a tile with a side of some frame heights over the plane, and let it drift with the sea."""
+    """Repeat a tile over the plane, and let it drift with the sea. ``length`` is the tile's side in frame heights."""
     side = length * scene.size[0]
     return project_tile(tile, plane, (side, side), scene.moment.moved)
 
 
 def _noise_along_width(scene: Scene, name: str, cell: float, period: float) -> np.ndarray:
-    """Return noise in one row of the breakers' columns. Its cell is in frame heights."""
+    """Return one row of noise at the breakers' resolution. ``cell`` is the size of its features in frame heights."""
     columns = np.arange(0, scene.size[1], 2 * scene.layers.step, dtype=np.float32)[None]
     at = np.full_like(columns, scene.moment.camera[1]), columns
     return scene.noise(name, cell * scene.size[0], at, period=period)
 
 
 def _still_depth(scene: Scene, basin: Basin) -> np.ndarray:
-    """Return the depth without waves, in pixels of the lowest row: ``R`` rows of any width. Below 0, the ground is dry."""
+    """Return the depth without waves (negative on dry ground), in pixels at the lowest row's scale: ``R`` rows of any width."""
     height = scene.size[0]
     deepest = MAX_DEPTH * height
     if basin.has_water:
@@ -250,7 +248,7 @@ def _roll_breakers(
 
 
 def _sandbanks(scene: Scene, basin: Basin) -> np.ndarray:
-    """Return a narrow field around 0, by which breakers differ in their height and in how early they break."""
+    """Return low-resolution noise around 0 that varies the breakers' height and how early they break."""
     height = scene.size[0]
     plane = Plane(scene, basin.near, SANDBANK_STEP * scene.layers.step)
     lengths = SANDBANK_TILE[0] * height, SANDBANK_TILE[1] * height
@@ -265,20 +263,20 @@ def _sandbank_tile(seed: int) -> np.ndarray:
 
 
 def _add_last_crest(scene: Scene, basin: Basin, waves: Breakers) -> np.ndarray:
-    """End the waves of a portrait in place with a breaking crest, which hides the horizon and dips below the face.
+    """Add a farthest, breaking crest to a portrait's waves in place. It hides the horizon and dips below the person's face.
 
     Returns:
-        By how many more pixels the crest lifts the surface.
+        The additional lift of the surface, in pixels.
     """
     height, width = scene.size
     heave = 2 * _noise_along_width(scene, "swell", SWELL_LENGTH, WAVE_SECONDS / 2) - 1
     below = basin.below_far_edge / height
-    face = smoothstep(below, 0.3, 0)
-    waves.translucency += 0.8 * face * face
-    waves.slope_down *= 1 + 0.6 * face
+    wave_face = smoothstep(below, 0.3, 0)
+    waves.translucency += 0.8 * wave_face * wave_face
+    waves.slope_down *= 1 + 0.6 * wave_face
     # The nearer breakers get less foam, or they would form one white band with the crest.
     waves.foam = 0.6 * waves.foam + 0.27 * scene.amount
-    waves.whitewater *= 0.55 * (1 - face)
+    waves.whitewater *= 0.55 * (1 - wave_face)
     waves.whitewater += scene.amount * smoothstep(below - 0.09 * heave, 0.05, -0.03)
     columns = np.arange(0, width, 2 * scene.layers.step, dtype=np.float32)
     middle = np.exp(-np.square((columns - width / 2) / (0.5 * height)))
@@ -326,7 +324,7 @@ def _add_ripples_and_foam(
 def _color_body(
     scene: Scene[SeaSettings], basin: Basin, rows: slice, waves: Breakers, light: Daylight
 ) -> np.ndarray:
-    """Return the light that comes up through the visible waves. Filmed water shows through, and its spray adds to the foam."""
+    """Return the water's colour without its reflection. Water in the footage shows through, and its spray adds to the foam."""
     settings, size = scene.settings, waves.slope_down.shape[::-1]
     deep_color, crest_color, bubbly_color = (
         light.white * recolor(color, WATER_COLOR, settings.color, glows=False) ** 2

@@ -19,26 +19,26 @@ from soundini.kit.region import region_side
 from soundini.kit.sites import place_beside_people
 from soundini.kit.strokes import draw_strokes
 
-SECTOR_COUNT = 15  # between the long cracks that run outwards
-CORE_WIDTH = 0.4  # of the dense cracks around the impact, in frame heights
-CRACK_SPEED = 14.0  # sizes of the pane a second
-HOLD_SECONDS = (0.1, 0.55)  # until the innermost and the outermost shards come loose
-GRAVITY = 3.4  # sizes of the pane per second squared
-REFRACTION_UNITS = 16.0  # by which a shard displaces its image
-HEALING_SECONDS = (0.5, 1.25)  # between which the gaps of fallen shards fade
-LIFE_SECONDS = 2.5  # after which all shards have fallen
+SECTOR_COUNT = 15  # sectors between the long cracks that run outwards
+CORE_WIDTH = 0.4  # width of the dense cracks around the impact, in frame heights
+CRACK_SPEED = 14.0  # pane sizes per second
+HOLD_SECONDS = (0.1, 0.55)  # delay before the innermost and the outermost shards come loose
+GRAVITY = 3.4  # pane sizes per second squared
+REFRACTION_UNITS = 16.0  # maximum displacement of the image within a shard
+HEALING_SECONDS = (0.5, 1.25)  # the gaps of fallen shards fade out between these ages
+LIFE_SECONDS = 2.5  # age at which all shards have fallen
 
-CORE_RADIUS = 0.018  # of the crushed middle, in sizes of the pane
+CORE_RADIUS = 0.018  # radius of the crushed centre, in pane sizes
 RING_COUNT = 7  # cracks across each sector
-RING_GROWTH = 1.95  # from the radius of one ring to the next
-SPLIT_FRACTION = 0.45  # of the shards, which another crack splits lengthwise
+RING_GROWTH = 1.95  # ratio of the radii of successive rings
+SPLIT_FRACTION = 0.45  # fraction of the shards that another crack splits lengthwise
 POINTS_PER_EDGE = 3
-CURL_ANGLE = 0.04  # radians by which cracks leave their direction
+CURL_ANGLE = 0.04  # maximum deviation of a crack from a straight line, in radians
 SHEEN_COLOR = (0.86, 0.95, 1.0)
 SHEEN_PERIOD = 520.0  # units from one reflection in the glass to the next
 GLASS_THICKNESS = 1.6  # units
-GAP_DARKENING = 0.6  # fraction of the light that is missing behind the shards at first
-GLINT_DIRECTIONS = 4  # in which an edge catches the light
+GAP_DARKENING = 0.6  # initial darkening of the gaps that fallen shards leave
+GLINT_DIRECTIONS = 4  # angular frequency of the glints on the shards' edges
 
 
 class ShatterSettings(Settings):
@@ -57,11 +57,11 @@ class Shards:
     """Pieces of an image, from back to front. All lengths are pixels.
 
     Args:
-        corners: where they were in the pane, ``[N, K]``.
-        moved: how far each has moved since, ``[N]`` like all that follows.
+        corners: each shard's original corners in the pane, ``[N, K]``.
+        moved: each shard's displacement. This and the following fields are ``[N]``.
         turn: angle by which it has turned in the frame.
         tilt: angle by which it has tipped out of the pane.
-        bend: how far it displaces what is seen through it.
+        bend: the offset by which it refracts the image.
         shine: how much light it reflects, in [0, 1].
         edge: how bright its edges are, in [0, 1].
     """
@@ -75,7 +75,7 @@ class Shards:
     edge: np.ndarray
 
     def draw(self, scene: Scene, image: np.ndarray, gap_opacity: float) -> np.ndarray:
-        """Return the image in shards, or only the chosen object in it.
+        """Return the image broken into shards. If the user has chosen an object, only that object is broken.
 
         Args:
             gap_opacity: how dark the gaps of fallen shards are, or how much of the object is missing there, in [0, 1].
@@ -119,10 +119,10 @@ class Shards:
         sheen = np.sin(wave * (x + y) + per_pixel(np.angle(self.bend + 1e-6) + 3 * self.tilt))
         sheen = per_pixel(self.shine) * (0.25 + 0.75 * sheen * sheen)
         glass = warp(image, y, x)
-        if not scene.thing:  # faces stay whole behind clear glass
+        if not scene.thing:  # do not refract people, so that faces stay intact
             glass = blend(image, glass, scene.behind(0) * warp(scene.behind(0), y, x))
         glass = blend(glass, rgb(SHEEN_COLOR), sheen)
-        # What was beyond the border carries no image, and is clear glass.
+        # Parts of shards that come from outside the frame have no image, so they stay transparent.
         carried = (labels > 0) & (x > 0) & (x < scene.size[1]) & (y > 0) & (y < scene.size[0])
         if scene.thing:
             solid = warp(scene.thing.matte, y, x) * carried
@@ -187,11 +187,11 @@ def shatter(scene: Scene[ShatterSettings], canvas: Canvas) -> None:
     draws = scene.draws("pane", scene.moment.strike)
     impact = _impact_point(scene, draws)
     pane = _break_pane(draws.rng, round(SECTOR_COUNT / settings.size**0.6))
-    # The cracks run outwards, and the farther the harder the onset is. Outer shards are drawn first.
+    # The cracks run outwards, farther for a harder onset. Outer shards are drawn first.
     radii = np.abs(pane).min(1)
-    reach = min(1.3 * force**1.2, CRACK_SPEED * (age + 0.02))
-    cracked = smoothstep(reach - radii, 0, 0.25 * reach + 1e-6) * min(1.0, 6 * force)
-    cracked *= np.abs(pane).max(1) < 8 * reach
+    crack_radius = min(1.3 * force**1.2, CRACK_SPEED * (age + 0.02))
+    cracked = smoothstep(crack_radius - radii, 0, 0.25 * crack_radius + 1e-6) * min(1.0, 6 * force)
+    cracked *= np.abs(pane).max(1) < 8 * crack_radius
     order = np.argsort(-radii)
     order = order[cracked[order] > 0]
     delay, spin, tip, bend, shine = draws.rng.uniform(-1, 1, (5, len(pane)))[:, order]
@@ -199,7 +199,7 @@ def shatter(scene: Scene[ShatterSettings], canvas: Canvas) -> None:
 
     # Shards come loose from the middle outwards, and then fall.
     holds = np.interp(np.sqrt(radii), (0, 0.9), HOLD_SECONDS) * (1 + 0.35 * delay)
-    seconds_loose = np.maximum(age - holds, 0) * settings.fall * (radii < 0.75 * reach)
+    seconds_loose = np.maximum(age - holds, 0) * settings.fall * (radii < 0.75 * crack_radius)
     outwards = np.exp(1j * np.angle(pane.mean(1)))
     moved = outwards * seconds_loose * 0.1 / (0.14 + radii) + 0.5j * GRAVITY * seconds_loose**2
     fading = cracked * (1 - settings.fall * smoothstep(age - seconds_loose, 0.8, 1.4))

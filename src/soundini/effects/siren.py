@@ -26,7 +26,7 @@ HORIZON_COLOR = (0.14, 0.18, 0.33)
 MAX_TURNS_PER_SECOND = 1.4  # two beacons then flash less than three times a second
 BEACON_BRIGHTNESS = 1.9
 BEAM_WIDTH = 0.24  # frame widths
-SHADOW_SHIFT = 13  # cells of the grid
+SHADOW_SHIFT = 13  # horizontal offset of the figures' shadows, in pixels of the light's grid
 BEACON_ROW = 0.3  # frame heights
 
 

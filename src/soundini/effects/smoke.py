@@ -27,22 +27,22 @@ from soundini.kit.ground import vanishing_row
 
 SPACING = 3  # units between the points at which smoke is computed
 FOG_BANKS = ((0.25, 0.8, 0.36, 1.5), (1.05, 1.4, 0.4, 1.25))
-"""From far to near: the place from the horizon (0) to the frame's bottom (1), the size of the billows, height and density."""
-VEIL_FRACTION = 0.3  # of an object's smoke that lies in front of the object
+"""One tuple per bank, from far to near: position from the horizon (0) to the bottom (1), billow size, height, density."""
+VEIL_FRACTION = 0.3  # fraction of an object's smoke that is drawn over the object
 HAZE_OPACITIES = (0.15, 0.6)  # in a close-up, which has little depth, and in a wide shot
-THINNING = 0.88  # fraction of a bank that is missing in front of nearer figures
-FEATHER_UNITS = 10.0  # over which a bank thins out there
-CLEAR_ROWS = (1.05, 0.7)  # frame heights, in which the nearest bank comes to spare figures too
+THINNING = 0.88  # fraction of a bank's opacity that is removed over nearer figures
+FEATHER_UNITS = 10.0  # softness of the edge of that thinning
+CLEAR_ROWS = (1.05, 0.7)  # the nearest bank thins over figures above these rows, in frame heights
 DEPTH_MARGIN = 0.1  # frame heights by which a figure must stand in front of smoke
 BILLOW_SIZE = 120.0  # units
 DRIFT_SPEED = 90.0  # units a second, for billows of size 1 in a wind of 1
 RISE_SPEED = 105.0  # units a second
-SWIRL_POINTS = 45.0  # of the grid, by which billows push a plume aside
-SOURCE_WIDTH = 0.3  # at the user's point, in frame heights
-MAX_TRAILING = 1.8  # steps that smoke stays behind a fast object, for each step that it rises
+SWIRL_POINTS = 45.0  # displacement of a plume by its billows, in grid points
+SOURCE_WIDTH = 0.3  # width of a plume's source at the user's point, in frame heights
+MAX_TRAILING = 1.8  # maximum sideways drift per unit of rise, for smoke behind a fast object
 BRIGHT_WALL_SHADE = 0.4  # fraction of its light that smoke loses in front of a bright wall
 OBJECT_SMOKE_DENSITY = 4.5
-PLUME_PERSISTENCE = 0.995  # fraction that rises from one row of the grid to the next
+PLUME_PERSISTENCE = 0.995  # fraction of the smoke that carries over to the next grid row up
 
 
 class SmokeSettings(Settings):
@@ -105,7 +105,7 @@ def smoke(scene: Scene[SmokeSettings], canvas: Canvas) -> None:
 
 
 def _draw_fog(scene: Scene[SmokeSettings], canvas: Canvas, color: np.ndarray) -> None:
-    """Draw haze, and banks on the ground from far to near. People stand between them."""
+    """Draw haze, and banks of fog on the ground from far to near. People stand between the banks."""
     settings = scene.settings
     height = scene.size[0]
     canvas.grade(gain=(0.56, 0.61, 0.68), saturation=0.8)

@@ -1,6 +1,6 @@
 """The effect ``sparks``: showers of sparks that bounce off the ground, and electric arcs that creep along outlines.
 
-Each spark flies by a formula of the time, so frames can be drawn in any order. Points are complex numbers: column + i row. A
+Each spark's path is a function of the time, so frames can be drawn in any order. Points are complex numbers: column + i row. A
 *unit* is a pixel of a frame that is 540 pixels high.
 """
 
@@ -14,27 +14,27 @@ from soundini.kit.amounts import fast_rising_amount
 from soundini.kit.fragments import fragment_unit
 from soundini.kit.strokes import add_glowing_lines, draw_strokes
 
-SPARK_COUNT = 450  # in the air of a square frame
+SPARK_COUNT = 450  # number of sparks at any time in a square frame
 TRAIL_BRIGHTNESS = (0.2, 0.5, 1.0)  # from the tail of a spark to its head
 ARC_COUNT = 7
-FOUNTAIN_WIDTH = 0.4  # of the dense spray around one source, in frame heights
+FOUNTAIN_WIDTH = 0.4  # width of the dense spray around one source, in frame heights
 DIMMING = 0.4  # fraction of the daylight that is taken away, so that sparks show
 DIMMING_COLOR = (0.0, 0.01, 0.04)
-BEHIND_FRACTION = 0.6  # of the sparks, which fly behind people
-CLOSE_FRACTION = 0.04  # which pass close to the camera
+BEHIND_FRACTION = 0.6  # fraction of the sparks that fly behind people
+CLOSE_FRACTION = 0.04  # fraction that pass close to the camera
 
-SPARK_SECONDS = 1.5  # after which each spark is thrown again
+SPARK_SECONDS = 1.5  # each spark is emitted again after this time
 GRAVITY = 2.3  # frame heights per second squared
 RESTITUTION = 0.36  # fraction of its speed that a spark keeps when it bounces
 TRAIL_AGES = (0.055, 0.034, 0.016, 0.0)
-"""Seconds ago at which a spark was at the points of its trail."""
+"""The time offsets into the past of the points of a spark's trail, in seconds."""
 SPURT_SECONDS = 0.45
 
-ARC_SECONDS = 0.2  # for which an arc stays at one place
+ARC_SECONDS = 0.2  # lifetime of an arc, which then jumps elsewhere
 ARC_SHAPES_PER_SECOND = 24
 ARC_STEP = 5.0  # units from one kink to the next
-ARC_LENGTHS = (90, 260)  # units, of the shortest and of the longest
-ARC_SWAY = 3.0  # units by which kinks leave the outline
+ARC_LENGTHS = (90, 260)  # minimum and maximum, in units
+ARC_SWAY = 3.0  # deviation of an arc's kinks from the outline, in units
 FORK_KINKS = 9
 
 
@@ -50,7 +50,7 @@ class SparksSettings(Settings):
 
 
 def _spot(scene: Scene[SparksSettings]) -> Spot:
-    """Return the source of the sparks, or the point between the two from which they fall."""
+    """Return the position of the sparks' source, or the midpoint of the two default sources."""
     height, width = scene.size
     row, column, _ = pointed(scene) or (FOUNTAIN_WIDTH * height / 2, width / 2, 1.0)
     return Spot(row / height, column / height, FOUNTAIN_WIDTH, FOUNTAIN_WIDTH)
@@ -113,7 +113,7 @@ def sparks(scene: Scene[SparksSettings], canvas: Canvas) -> Iterator[Layer]:
 def throw_sparks(
     scene: Scene, sources: np.ndarray, wanted: float
 ) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
-    """Throw sparks from two points, to the right and to the left. From one point they are thrown upwards.
+    """Emit about ``wanted`` sparks from two sources, to the right and to the left. Identical sources make an upward fountain.
 
     Returns:
         The trail of each spark, ``[N, 4]``, and how hot it is and how near it lands, both ``[N]`` in [0, 1].
@@ -122,7 +122,7 @@ def throw_sparks(
     count = int(np.ceil(wanted))
     random = scene.draws("sparks").rng.random((count, 6)).T
     throw, age = np.divmod(scene.moment.time + SPARK_SECONDS * random[0], SPARK_SECONDS)
-    # Each throw of a spark goes another way.
+    # Vary a spark's random numbers each time that it is emitted.
     strides = np.outer(np.sqrt((2, 3, 5, 7, 11)), throw)
     aim, pace, depth, endurance, skid = (random[1:] + strides) % 1
     side = np.arange(count) % 2
@@ -159,7 +159,7 @@ def throw_sparks(
 
 
 def _draw_arcs(field: np.ndarray, scene: Scene, shape: np.ndarray, count: float) -> None:
-    """Let electric arcs creep along the outlines of a shape, ``bool [H, W]``, into a ``uint8`` field."""
+    """Draw electric arcs into a ``uint8`` field. They creep along the outlines of ``shape``, which is ``bool [H, W]``."""
     found, _ = cv2.findContours(shape.view(np.uint8), cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_NONE)
     step = max(1, round(ARC_STEP * scene.unit))
     outlines = [each[::step, 0] @ (1, 1j) for each in found if len(each) > 20 * step]
@@ -171,7 +171,7 @@ def _draw_arcs(field: np.ndarray, scene: Scene, shape: np.ndarray, count: float)
     for number in range(int(np.ceil(count))):
         life, age = divmod(time / ARC_SECONDS + 0.382 * number, 1)
         draws = scene.draws(f"arc{number}", int(life))
-        # The outline changes in every frame, but its point nearest to a fixed one hardly does.
+        # The outline changes in every frame, so anchor the arc at the point nearest to a fixed target, which is stable.
         aim = points.mean() + points.std() * np.exp(2j * np.pi * draws.rng.random())
         outline = min(outlines, key=lambda each: np.abs(each - aim).min())
         kinks = min(round(draws.rng.uniform(*ARC_LENGTHS) / ARC_STEP), len(outline) // 2)

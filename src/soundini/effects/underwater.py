@@ -1,4 +1,4 @@
-"""The effect ``underwater``: far things fade into the deep, and light from the surface wanders over near ones.
+"""The effect ``underwater``: distant objects fade into deep blue, and caustics move over near ones.
 
 The distance of each pixel is guessed from the row on which it stands on the ground; the frame's lowest row is at a distance of
 1. Water absorbs red first along that distance. A *unit* is a pixel of a frame that is 540 pixels high.
@@ -19,17 +19,17 @@ from soundini.kit.waves import TILE, caustics, project_tile, wave_tile
 
 WATER_COLOR = "#2eb8e6"
 ABSORPTION = (0.36, 0.08, 0.06)  # of red, green and blue, over a distance of 1
-SCATTERING = 0.18  # how fast things fade into the colour of the deep, over that distance
-MAX_DISTANCE = 12.0  # of the sky and of mountains
+SCATTERING = 0.18  # rate at which objects fade into the water's colour, per unit of distance
+MAX_DISTANCE = 12.0  # the distance of the sky and of mountains
 SURFACE_DISTANCE = 1.0  # from the surface down to the scene
 CAUSTICS_CONTRAST = 0.4
-KEY_LIGHT_COLOR = (0.76, 1.02, 1.08)  # which keeps the subject visible
+KEY_LIGHT_COLOR = (0.76, 1.02, 1.08)  # the key light keeps the subject visible
 PALETTE = (
-    (0.01, 0.15, 0.26),  # the deep at the frame's foot
-    (0.12, 0.50, 0.62),  # and at its upper end
+    (0.01, 0.15, 0.26),  # deep water at the bottom of the frame
+    (0.12, 0.50, 0.62),  # deep water at the top of the frame
     (0.72, 0.95, 0.98),  # the surface overhead
     (0.25, 0.55, 0.60),  # shafts of light
-    (0.75, 0.95, 1.00),  # what floats
+    (0.75, 0.95, 1.00),  # specks and bubbles
 )
 SPECKS = (("far", 260, 0.6, 0.3), ("mid", 60, 1.3, 0.3), ("near", 14, 5.0, 0.16))
 """Name, number, radius in units and brightness of the specks at each distance."""
@@ -101,9 +101,9 @@ def underwater(scene: Scene[UnderwaterSettings], canvas: Canvas) -> Iterator[Lay
 
 
 def _surface_from_below(scene: Scene, count: int) -> np.ndarray:
-    """Return how bright the highest rows of the water's surface are from below: ``[count, W]``.
+    """Return the brightness of the water's surface, seen from below, in the frame's top ``count`` rows: ``[count, W]``.
 
-    The surface is bright overhead, and lost in the deep towards the horizon.
+    The surface is bright overhead, and fades out towards the horizon.
     """
     height, width = scene.size
     horizon = np.clip(scene.horizon, 0.3 * height, height)
@@ -142,7 +142,7 @@ def _light_shafts(scene: Scene) -> np.ndarray:
 
 
 def _caustic_light(scene: Scene) -> np.ndarray:
-    """Return the light that waves throw on the ground and, stretched downwards, on what stands there: 1 on average."""
+    """Return a gain with a mean of 1 for the caustics on the ground and, stretched vertically, on upright objects."""
     height, width = scene.size
     step = scene.layers.step
     pattern = caustics(scene.seed, scene.moment.time)
@@ -166,15 +166,15 @@ def _caustic_light(scene: Scene) -> np.ndarray:
 
 
 def _guess_distances(scene: Scene) -> np.ndarray:
-    """Return how far away each pixel is, by where it stands on the ground: from 1 to :data:`MAX_DISTANCE`."""
+    """Estimate each pixel's distance from the ground row on which it stands: from 1 to :data:`MAX_DISTANCE`."""
     layers = scene.layers
     height, width = scene.size
     ground = float(scene.coarse_parts("ground", "water").mean())
-    groundless = lerp(4.5, 1.8, min(1, 8 * ground))  # the distance of what stands on no ground
+    groundless = lerp(4.5, 1.8, min(1, 8 * ground))  # fallback distance, without ground contact
     near = np.append(nearness(scene), 1 / groundless)
     by_row = 1 / np.maximum(near, 1 / MAX_DISTANCE).astype(np.float32)
     people = layers.foreground
-    # The point of contact is hidden behind and above people. It is taken from next to them.
+    # The point of contact is hidden behind and above people. Fill it in from their surroundings.
     people_rows = np.where(people.labels > 0, np.arange(height, dtype=np.float32)[:, None], height)
     visible = np.minimum.accumulate(people_rows[::-1], 0)[::-1] >= scene.contact
     small = (max(1, width // 8), max(1, height // 8))

@@ -44,20 +44,20 @@ GLARE_COLOR = (1.0, 0.86, 0.6)
 FLASH_DECAY_SECONDS = 0.05
 BURN_SECONDS = 0.9
 SPARK_COLOR = (1.0, 0.72, 0.35)
-ROAD_AHEAD = 0.015  # frame heights below the end of a road, where a driving camera sees the burst
+ROAD_AHEAD = 0.015  # frame heights below the road's end at which a driving shot gets its burst
 CLOUD_SHADOW = 0.6  # fraction of the light that the ground loses below the cloud
-BACKLIT_SHADOW = 0.25  # and that people lose in front of the burst
+BACKLIT_SHADOW = 0.25  # fraction of the light that people lose in front of the burst
 DUST_OPACITY = 0.8
 LIGHT_GAIN = 0.6  # the burst's light on the scene, in multiples of the scene's own
 BLACK_REFLECTANCE = 0.085  # fraction of that light which even black ground reflects
 BLOOM_GAIN = 0.65
 CLOUD_HEIGHT = 1.4  # relative to the burst's size
 CLOUD_WIDTH = 1.8
-LIFE_SECONDS = 20.0  # after which nothing is left
-CLOUD_OVERLAP_SECONDS = 0.8  # seconds in which a cloud thins out after the next burst
+LIFE_SECONDS = 20.0  # age after which nothing is drawn
+CLOUD_OVERLAP_SECONDS = 0.8  # duration of a cloud's fade-out after the next burst
 DEBRIS_COUNTS = (40, 260)  # at the smallest and at the full amount
 
-GRAVITY = 0.9  # on debris, in sizes of the burst per second squared
+GRAVITY = 0.9  # acceleration of debris, in burst sizes per second squared
 DEBRIS_TRAIL_SECONDS = 0.014
 
 
@@ -82,7 +82,7 @@ class Burst:
 
 
 def _spot(scene: Scene[ExplosionSettings]) -> Spot:
-    """Return the foot and the extent of the loudest burst."""
+    """Return the position and the size of a burst at the full amount."""
     burst = place_burst(replace(scene, amount=1.0))
     row, column, size = (each / scene.size[0] for each in (burst.row, burst.column, burst.size))
     return Spot(row, column, CLOUD_HEIGHT * size, CLOUD_WIDTH * size, is_foot=True)
@@ -115,8 +115,8 @@ def explosion(scene: Scene[ExplosionSettings], canvas: Canvas) -> None:
     flash = float(np.exp(-age / FLASH_DECAY_SECONDS))
     color = recolor(LIGHT_COLOR, FIRE_COLOR, settings.color)
     y, x = scene.coarse_grid
-    reach = np.where(y > burst.row, np.float32(0.45 * burst.size), np.float32(1.3 * burst.size))
-    distance = np.hypot((x - burst.column) / burst.size, (y - burst.row) / reach)
+    extent = np.where(y > burst.row, np.float32(0.45 * burst.size), np.float32(1.3 * burst.size))
+    distance = np.hypot((x - burst.column) / burst.size, (y - burst.row) / extent)
 
     light = canvas.amount * (3 * flash + 2.2 * burn) / (0.3 + 1.8 * distance**2.6)
     sheen = BLACK_REFLECTANCE * np.minimum(light, 4) * scene.coarse_parts("ground", "water")
@@ -160,10 +160,10 @@ def _relight(
     foot = np.hypot((x - burst.column) / 1.05, (y - burst.row) / 0.2) / burst.size
     darkness = CLOUD_SHADOW * min(1, 2 * age) * float(np.exp(-age / 2.5))
     shadow = darkness * ground * np.exp(-(foot**2))
-    # What stands in front of the burst turns its dark side to the camera.
+    # Figures in front of the burst are backlit.
     backlit = BACKLIT_SHADOW * (1 - visible) * np.minimum(light, 1)
     light = light * (0.6 + 0.9 * ground - 0.6 * scene.coarse_parts("sky")) * (0.5 + 0.5 * visible)
-    # The burst's light counts for more where there was little light.
+    # The burst's light is more noticeable in dark areas.
     light /= 0.3 + 1.8 * blur(grey(small), 3) ** 2
     factor = relighting_gain(small, tint(LIGHT_GAIN * light, color**1.9))
     kept = (1 - scene.amount**0.5 * shadow) * (1 - backlit)
@@ -176,13 +176,13 @@ def _draw_dust(
     """Let dust run outwards over the ground, lit by the day and by the colour of the fire."""
     age = scene.moment.age
     y, x = scene.grid(5)
-    reach = burst.size * (1.6 - 1.3 * float(np.exp(-age / 0.3)))
-    aside = (x - burst.column) / reach
-    below = (y - burst.row) / reach
+    radius = burst.size * (1.6 - 1.3 * float(np.exp(-age / 0.3)))
+    aside = (x - burst.column) / radius
+    below = (y - burst.row) / radius
     dust = min(1, 8 * age) * float(np.exp(-age / 1.6))
     dust *= np.exp(-np.square(aside * aside + np.square(below / 0.1 + 0.1)))
     if canvas.amount * float(dust.max()) > 0.004:
-        right, down = scene.moment.camera  # the noise follows the camera, as the burst does already
+        right, down = scene.moment.camera  # cancels the noise's camera shift; the burst has its own
         puffs = scene.noise("dust", (0.08, 0.17), (below + 0.1 * age + down, aside + right))
         color = 0.14 + 0.5 * float(scene.picture[::8, ::8].mean()) + 0.4 * glow * glow
         alpha = DUST_OPACITY * dust * smoothstep(puffs + 0.4 * dust, 0.35, 1.0)
@@ -203,8 +203,8 @@ def place_burst(scene: Scene) -> Burst:
         size = height * (0.35 + 0.65 * min(max(row / height, 0), 1)) * growth
     elif scene.has_region:
         row, column = _ground_near(scene, 0.8, (0.0, 0.0))
-        room = min(0.45 * scene.box_size[1], 0.6 * (row - scene.box[0].start))
-        size = min(0.35 * height + 0.65 * row, room) * growth
+        max_size = min(0.45 * scene.box_size[1], 0.6 * (row - scene.box[0].start))
+        size = min(0.35 * height + 0.65 * row, max_size) * growth
     else:
         row, column, size = _place_in_open(scene, growth)
     return Burst(row, column, max(scene.settings.size * size, 2.0))
@@ -228,7 +228,7 @@ def _place_in_open(scene: Scene, growth: float) -> tuple[float, float, float]:
 
 
 def _ground_near(scene: Scene, depth: float, moved: tuple[float, float]) -> tuple[float, float]:
-    """Return a row and a column of ground near a random point, which lies a fraction ``depth`` down the region."""
+    """Return a row and column on the ground, near a random point at the fraction ``depth`` of the region's height."""
     rows, columns = scene.box
     height, width = scene.box_size
     y = scene.coarse_grid[0] - moved[1]

@@ -1,7 +1,7 @@
 """The coarse shape of an explosion's cloud, as a volume of fire and smoke that is rendered along the line of sight.
 
 Round *puffs* fill a grid of voxels, and 3D noise carves *creases* into them, which leaves billows. The result is a few small
-fields, to which :mod:`.fireball` adds fine detail and colour. Lengths are in sizes of the cloud, counted from the burst.
+fields, to which :mod:`.fireball` adds fine detail and colour. Lengths are in cloud sizes, with the origin at the burst.
 """
 
 from dataclasses import dataclass
@@ -15,24 +15,24 @@ from soundini.base.pixels import smoothstep
 ROWS = 144
 COLUMNS = 168
 DEPTH = 24  # voxels along the line of sight
-CLOUD_TOP = -1.85  # the ends of the volume
+CLOUD_TOP = -1.85  # bounds of the volume
 CLOUD_BOTTOM = 0.2
 CLOUD_SIDE = 1.35
 
-COOLING_SECONDS = 1.3  # in which the fire falls to a third of its heat
-SMOKE_EXTINCTION = 0.55  # per voxel, at first
-CLEARING_SECONDS = 1.6  # in which the smoke gets thin
+COOLING_SECONDS = 1.3  # time constant of the heat's decay
+SMOKE_EXTINCTION = 0.55  # initial extinction per voxel
+CLEARING_SECONDS = 1.6  # time constant of the smoke's thinning
 CREASE_DEPTH = 0.22
 
 
 @dataclass(frozen=True)
 class Billows:
-    """What the camera sees of the cloud. Each field is ``[ROWS, COLUMNS]``.
+    """The rendered cloud. Each field is ``[ROWS, COLUMNS]``.
 
     Args:
         cover: the alpha.
         burning: the part of the alpha that burns.
-        hot: the heat of that part, up to about 1.
+        hot: the heat of the burning part, up to about 1.
         smoke: the daylight on the smoke, premultiplied by the alpha.
         within: the light of the fire on the smoke, premultiplied likewise.
     """
@@ -49,7 +49,7 @@ def render_billows(rng: np.random.Generator, age: float) -> Billows:
     solid, heat = (cv2.resize(field, (COLUMNS, ROWS)) for field in _place_puffs(rng, age))
     shifts = [tuple(rng.integers(0, (ROWS, COLUMNS, DEPTH)).tolist()) for _ in range(2)]
     first_noise, second_noise = map(_moved_noise, (0, 1), shifts, strict=True)
-    # One field of noise turns into the other as the cloud rolls.
+    # Cross-fade between the two fields of noise, so that the cloud rolls.
     cosine = np.float32(np.cos(0.5 * age))
     sine = np.float32(np.sin(0.5 * age))
     hot_spots = cosine * second_noise
@@ -84,16 +84,16 @@ def render_billows(rng: np.random.Generator, age: float) -> Billows:
     visibility = _visibility(density, extinction)
     cover = np.einsum("ijk->ij", visibility)
     tone = 0.16 + 0.1 * min(age, 2.5)
-    smoke = tone * _sum_along(visibility, _daylight_in(density))
+    smoke = tone * _sum_along_view(visibility, _daylight_per_voxel(density))
     squared = heat * heat
-    within = 2 * _sum_along(visibility, _glow_in(density * heat * squared))
-    burning = _sum_along(visibility, smoothstep(heat, 0.2, 0.55))
-    hot = _sum_along(visibility, squared) / np.maximum(_sum_along(visibility, heat), 1e-3)
+    within = 2 * _sum_along_view(visibility, _scatter_firelight(density * heat * squared))
+    burning = _sum_along_view(visibility, smoothstep(heat, 0.2, 0.55))
+    hot = _sum_along_view(visibility, squared) / np.maximum(_sum_along_view(visibility, heat), 1e-3)
     return Billows(cover, burning, hot, smoke, within)
 
 
 def _transmittance(density: np.ndarray, extinction: float) -> np.ndarray:
-    """Return the light that is left after each row, by Beer-Lambert. The loop is much faster than ``np.cumsum``."""
+    """Return the Beer-Lambert transmittance after each row. The loop is much faster than ``np.cumsum``."""
     depth = np.multiply(density, -extinction, order="C")
     for row in range(1, len(depth)):
         depth[row] += depth[row - 1]
@@ -101,7 +101,7 @@ def _transmittance(density: np.ndarray, extinction: float) -> np.ndarray:
 
 
 def _visibility(density: np.ndarray, extinction: float) -> np.ndarray:
-    """Return the weight with which each voxel is seen through the voxels in front of it."""
+    """Return each voxel's compositing weight: its opacity times the transmittance in front of it."""
     through = _transmittance(density.reshape(-1, DEPTH).T, extinction).T.reshape(density.shape)
     visibility = np.empty_like(density)
     np.subtract(1, through[..., 0], out=visibility[..., 0])
@@ -109,7 +109,7 @@ def _visibility(density: np.ndarray, extinction: float) -> np.ndarray:
     return visibility
 
 
-def _daylight_in(density: np.ndarray) -> np.ndarray:
+def _daylight_per_voxel(density: np.ndarray) -> np.ndarray:
     """Return how much daylight falls on each voxel: most on top, and on the side that faces the sun."""
     light = _transmittance(density.reshape(ROWS, -1), 0.06).reshape(density.shape)
     light *= 0.8
@@ -122,13 +122,13 @@ def _daylight_in(density: np.ndarray) -> np.ndarray:
     return light
 
 
-def _sum_along(visibility: np.ndarray, values: np.ndarray) -> np.ndarray:
-    """Sum values along the line of sight, weighted by how much is seen of each voxel."""
+def _sum_along_view(visibility: np.ndarray, values: np.ndarray) -> np.ndarray:
+    """Sum values along the line of sight, weighted by each voxel's visibility."""
     return np.einsum("ijk,ijk->ij", visibility, values)
 
 
-def _glow_in(light: np.ndarray) -> np.ndarray:
-    """Spread the light of what burns to the smoke around it."""
+def _scatter_firelight(light: np.ndarray) -> np.ndarray:
+    """Blur the light of burning voxels into the smoke around them."""
     small = cv2.resize(light, (COLUMNS // 4, ROWS // 4), interpolation=cv2.INTER_AREA)
     small = cv2.blur(small, (7, 7))
     small = np.mean([np.roll(small, shift, 2) for shift in (-3, -1, 0, 1, 3)], 0)
@@ -136,30 +136,30 @@ def _glow_in(light: np.ndarray) -> np.ndarray:
 
 
 def _place_puffs(rng: np.random.Generator, age: float) -> tuple[np.ndarray, np.ndarray]:
-    """Return how deep each voxel is in a puff, below 0 outside, and its heat. Both have half the rows and columns.
+    """Return each voxel's depth inside a puff (negative outside) and its heat, both at half the rows and columns.
 
     The body has 20 puffs, of which 6 stay low. A few tongues of 6 puffs each shoot out of it.
     """
     directions = rng.normal(size=(20, 3))
     directions /= np.linalg.norm(directions, axis=1, keepdims=True)
-    reach = rng.random(20) ** 0.6
+    radii = rng.random(20) ** 0.6
     risen = 1 - float(np.exp(-age / 0.8))
-    body = reach[:, None] * directions * (0.72, 0.52, 0.45)
-    body[:, 0] = 0.07 * reach - np.abs(body[:, 0]) - 0.9 * risen * rng.random(20)
+    body = radii[:, None] * directions * (0.72, 0.52, 0.45)
+    body[:, 0] = 0.07 * radii - np.abs(body[:, 0]) - 0.9 * risen * rng.random(20)
     body[:6, :2] = np.stack([np.full(6, -0.08), rng.normal(0, 0.33, 6)], -1)
     count = int(rng.integers(5, 9))
     along = np.linspace(0.35, 1, 6)
-    least = (0.2, 0.8, -0.35, 0.17, 0.7)
-    most = (2.9, 1.5, 0.35, 0.3, 1.3)
-    angle, length, depth, width, heat = rng.uniform(least, most, (count, 5)).T[..., None]
+    lower = (0.2, 0.8, -0.35, 0.17, 0.7)
+    upper = (2.9, 1.5, 0.35, 0.3, 1.3)
+    angle, length, depth, width, heat = rng.uniform(lower, upper, (count, 5)).T[..., None]
     down = 0.3 * along**2 - np.sin(angle) * length * along - 0.25 * risen
     right = 0.75 * np.cos(angle) * length * along
     tongues = np.stack([down, right, depth * along], -1).reshape(-1, 3)
     centres = np.concatenate([body, tongues]).astype(np.float32)
     centres[:, 1] -= np.float32(rng.uniform(-0.25, 0.25)) * centres[:, 0]
-    sizes = (0.2 + 0.22 * rng.random(20)) * (1 - 0.25 * reach)
+    sizes = (0.2 + 0.22 * rng.random(20)) * (1 - 0.25 * radii)
     sizes = np.concatenate([sizes, (width * (1.2 - 0.85 * along)).ravel()])
-    heats = 1.1 - 0.3 * reach + rng.normal(0, 0.2, 20)
+    heats = 1.1 - 0.3 * radii + rng.normal(0, 0.2, 20)
     heats = np.concatenate([heats, (heat - 0.3 * along).ravel()])
     return _voxelize(centres, sizes.astype(np.float32), heats.astype(np.float32))
 
@@ -199,13 +199,13 @@ def _voxelize(
 
 @lru_cache(maxsize=8)
 def _moved_noise(number: int, shift: tuple[int, ...]) -> np.ndarray:
-    """Return a field of :func:`_noise`, moved by some voxels along each axis. It is the same for a whole burst."""
+    """Return one field of :func:`_noise`, rolled by ``shift`` voxels. The result is the same in all frames of a burst."""
     return np.roll(_noise()[number], shift, (0, 1, 2))
 
 
 @lru_cache(maxsize=1)
 def _noise() -> np.ndarray:
-    """Return two fields of noise in space with a deviation of 1. Their zeros are the creases between billows."""
+    """Return two fields of 3D noise with a standard deviation of 1. Their zero crossings become the creases between billows."""
     shape = (ROWS, COLUMNS, DEPTH)
     noise = np.random.default_rng(0).standard_normal((2, *shape), np.float32)
     down, right, back = (np.fft.fftfreq(count) * COLUMNS for count in shape)

@@ -1,6 +1,6 @@
 """The image of an explosion's cloud: the coarse render of :mod:`.billows`, with fine billows added and coloured like flames.
 
-Light is added up in linear light, which is the square of the image's values.
+Colours are summed in linear light, approximated as the square of the image's values.
 """
 
 import cv2
@@ -17,14 +17,14 @@ from soundini.effects.explosion.billows import (
 from soundini.kit.billow_texture import BILLOW_TILE, take_billows
 from soundini.kit.flames import flame_colors
 
-UPSCALE = 3  # pixels of the image along one voxel
-BULGE_PIXELS = 1.6  # by which fine billows displace the coarse fields, at a slope of 1
+UPSCALE = 3  # pixels of the image per voxel
+BULGE_PIXELS = 1.6  # displacement of the coarse render by fine billows, at a slope of 1
 SOOT_OPACITY = 0.5  # fraction of a billow's heat that the soot on top of it hides
 FOOT_FADE = (0.14, -0.12)
-"""Rows between which the cloud rises out of the dust, in sizes of the cloud."""
-BILLOW_RISE = 26.0  # pixels a second
+"""The cloud fades in from bottom to top between these rows, which are relative to its size."""
+BILLOW_RISE = 26.0  # upward scrolling of the fine billows, in pixels per second
 SOOT_COLOR = np.array([1.1, 1.0, 0.92], np.float32)
-INNER_GLOW_LEVEL = 45  # index of the flames' colour that shines inside the smoke
+INNER_GLOW_LEVEL = 45  # index into the flames' colour table for the glow inside the smoke
 
 
 def fireball(
@@ -48,9 +48,9 @@ def fireball(
 
     # Old smoke is soft.
     sharpness = float(np.exp(-age / 2.5))
-    solid = np.maximum(coarse_render.cover, 0.02)
-    heat = coarse_render.hot * np.sqrt(coarse_render.burning / solid)
-    smoke, inner_glow = coarse_render.smoke / solid, coarse_render.within / solid
+    safe_alpha = np.maximum(coarse_render.cover, 0.02)
+    heat = coarse_render.hot * np.sqrt(coarse_render.burning / safe_alpha)
+    smoke, inner_glow = coarse_render.smoke / safe_alpha, coarse_render.within / safe_alpha
     coarse = cv2.merge([coarse_render.cover, heat, smoke, inner_glow])
     # Enlarge the coarse fields, displaced by the fine billows.
     at = (
@@ -80,6 +80,6 @@ def fireball(
 
 
 def _glow(heat: np.ndarray) -> np.ndarray:
-    """Return the level of :func:`soundini.kit.flames.flame_colors` at a heat, in [0, 1] or more."""
+    """Map heat to glow, in [0, 1] or more, which selects a colour from :func:`soundini.kit.flames.flame_colors`."""
     heat = np.maximum(heat - 0.12, 0)
     return heat * (0.3 + 0.62 * heat)

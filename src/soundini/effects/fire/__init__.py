@@ -1,8 +1,8 @@
-"""The effect ``fire``: flames on what burns best in the scene, with their light, sparks and smoke.
+"""The effect ``fire``: flames on the most flammable part of the scene, with their light, sparks and smoke.
 
 :mod:`.fuel` chooses the *sites* that burn, once for each shot. :mod:`.placing` puts flames on them in each frame,
-:mod:`soundini.kit.flames` renders these, and :mod:`.lighting` adds their light and smoke. A *thing* is an object that the user
-has chosen to burn.
+:mod:`soundini.kit.flames` renders the flames, and :mod:`.lighting` adds their light and smoke. A *thing* is an object that the
+user has chosen to burn.
 """
 
 from dataclasses import replace
@@ -44,14 +44,14 @@ CHAR_OPACITY = 0.82
 EMBER_GLOW = 0.45
 
 THING_TRANSPARENCY = 0.4  # fraction of the flames' glow that is missing in front of a thing
-THING_CHARRING = 0.5  # how black a thing gets
-THING_RIM = 0.07  # width of the rim that flames close around, relative to the thing's size
+THING_CHARRING = 0.5  # maximum charring of a thing, in [0, 1]
+THING_RIM = 0.07  # width of a thing's rim, where flames are not thinned; relative to its size
 POINTED_HEIGHTS = (0.3, 0.65)
-"""Frame heights of a fire that the user puts at the horizon, and lowest."""
+"""The height of a fire that the user places at the horizon, and at the bottom of the frame. In frame heights."""
 POINTED_ASPECT = 0.7  # width of that fire, relative to its height
-FARTHER_RATIO = 0.8  # height relative to another fire, below which a fire is farther away
+FARTHER_RATIO = 0.8  # a fire below this fraction of the tallest one's height is in the background
 NUDGE_RANGE = (0.1, 0.4)
-"""Frame heights from an automatic site, in which a moved fire loses its shape."""
+"""A fire that the user moves away from an automatic site loses that site's size across this distance, in frame heights."""
 
 
 class FireSettings(Settings):
@@ -66,7 +66,7 @@ class FireSettings(Settings):
 
 
 def _place(shot: Shot) -> list[dict[str, Any]]:
-    """Put one fire where the user points. Without a point, choose what burns, and note the row of the farthest ground."""
+    """Put one fire where the user points. Without a point, choose the sites automatically, and record the horizon."""
     if not shot.pointed:
         horizon = float(np.median([view.horizon - view.camera[1] for view in shot.views]))
         return [{**sites, "farthest": horizon} for sites in choose_what_burns(shot)]
@@ -88,7 +88,7 @@ def _place(shot: Shot) -> list[dict[str, Any]]:
 
 
 def _spot(scene: Scene[FireSettings]) -> Spot:
-    """Return the foremost fire in the frame, or of several the one nearest to its middle."""
+    """Return the position of the foremost fire. Among several, choose the one nearest to the middle of the frame."""
     height, width = scene.size
     middle = width / height / 2
     size = scene.settings.size
@@ -146,7 +146,7 @@ def _thin_in_front(scene: Scene, thing: Thing) -> np.ndarray:
 
 
 def _char_fuel(scene: Scene, image: np.ndarray, flames: Flames, blaze: Blaze) -> None:
-    """Blacken what burns in the image, and add embers to the blaze. Both change in place."""
+    """Blacken the burning surface in the image, and add embers to the blaze. Both change in place."""
     if scene.thing:
         heat = np.minimum(2 * blur(scene.coarse(blaze.glow), 1.5), THING_CHARRING)
         charring = scene.thing.matte * scene.enlarged(heat)
@@ -161,9 +161,9 @@ def _char_fuel(scene: Scene, image: np.ndarray, flames: Flames, blaze: Blaze) ->
     step = max(1.0, 2 * scene.unit)
     at = np.mgrid[box[0].start : box[0].stop : step, box[1].start : box[1].stop : 2 * step]
     rows, columns = at.astype(np.float32)
-    cell = 5 * scene.unit, 13 * scene.unit
+    feature_size = 5 * scene.unit, 13 * scene.unit
     charring = charring[box]
-    grain = cv2.resize(scene.noise("burnt", cell, (rows, columns)), charring.shape[::-1])
+    grain = cv2.resize(scene.noise("burnt", feature_size, (rows, columns)), charring.shape[::-1])
     image[box] = scale(image[box], 1 - CHAR_OPACITY * smoothstep(charring * (2 * grain), 0, 0.9))
     embers = EMBER_GLOW * smoothstep(charring * (1 - grain), 0.5, 0.95)
     np.maximum(blaze.glow[box], embers, out=blaze.glow[box])

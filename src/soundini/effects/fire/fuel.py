@@ -1,8 +1,8 @@
 """Choose once for a whole shot what burns: a vehicle that the camera follows, or *sites* on the ground.
 
-A shot is judged by a few parsed frames, its *views*, on a small grid. Each cell gets a *score* from its fuel, from how well a
-fire would be seen there, and from how few people it would cover. The best site is then tracked through all frames. Lengths are
-frame heights.
+A shot is analysed in a few segmented frames, its *views*, on a small grid. Each cell gets a *score* from its flammability, from
+how visible a fire would be there, and from how few people it would cover. The best site is then tracked through all frames.
+Lengths are frame heights.
 """
 
 from collections.abc import Sequence
@@ -17,23 +17,23 @@ from soundini.kit import Shot, Spot
 from soundini.kit.layout import GRID_ROWS, SceneMap, View
 from soundini.scene.parts import LIVING
 
-MAX_FIRES = 6  # in a shot; more than one burns only if the camera leaves the first
+MAX_FIRES = 6  # per shot; more than one burns only if the camera leaves the first
 MIN_SCORE = 0.002
-CERTAIN_VEHICLE = 0.8  # probability from which a cell shows a vehicle, and no gate or trough
+CERTAIN_VEHICLE = 0.8  # probability threshold for vehicles; gates and troughs stay below it
 MIN_VEHICLE_AREA = 0.008  # fraction of the frame
 MIN_VEHICLE_VIEWS = 0.8  # fraction of the views that must show the vehicle at one position
-MIN_SURFACE_AREA = 0.1  # fraction of the frame from which land or water is searched for a site
-GRASS_ROUGHNESS = (0.03, 0.07)  # range of local contrast in which dry ground becomes grass
+MIN_SURFACE_AREA = 0.1  # minimum fraction of the frame for land or water to be searched for a site
+GRASS_ROUGHNESS = (0.03, 0.07)  # local contrast across which dry ground is classified as grass
 FLAMMABILITY = {"bare": 0.2, "grown": 0.5, "wall": 0.25, "driftwood": 0.3}
-SIDE_MARGINS = (0.08, 0.33)  # fractions of the width from a side, in which a fire comes into view
-DISTANT_HEIGHT = 0.15  # below which a fire counts as far away
-PASSED_ROW = 1.3  # from which a fire has passed below a driving camera
-MIN_ROW_GAP = 0.1  # between two fires
+SIDE_MARGINS = (0.08, 0.33)  # the score fades in across this distance from a side, in frame widths
+DISTANT_HEIGHT = 0.15  # a fire with lower flames is treated as far away
+PASSED_ROW = 1.3  # a fire below this row has passed under a driving camera
+MIN_ROW_GAP = 0.1  # two fires must be this far apart in rows, or MIN_COLUMN_GAP in columns
 MIN_COLUMN_GAP = 0.35
-OPAQUE_FRACTION = 0.7  # of their height, up to which flames hide a person
-OVERLAP_AT_HALF_SCORE = 0.015  # fraction of the flames that lies over people
-MIN_OVERLAP_FACTOR = 0.2  # on the score, so that no fire flees from a crowd to the horizon
-TRAILING_SPEED = 0.02  # per frame, at which flames trail far behind a vehicle
+OPAQUE_FRACTION = 0.7  # the lower fraction of a flame that is dense enough to hide a person
+OVERLAP_AT_HALF_SCORE = 0.015  # the score halves if this fraction of the flames covers people
+MIN_OVERLAP_FACTOR = 0.2  # limits that penalty, or a crowd would push the fire to the horizon
+TRAILING_SPEED = 0.02  # camera speed per frame at which the flames' lean nears its maximum
 MAX_LEAN = 0.7  # see Flames.lean
 
 
@@ -42,11 +42,11 @@ class FireSite:
     """A stretch of the ground that burns.
 
     Args:
-        row: of the fire's foot.
+        row: the row of the fire's base.
         left: first column that burns.
         right: last column that burns.
-        height: of the highest flames.
-        bare: nothing reads this, but the sites of stored jobs have it.
+        height: the height of the tallest flames.
+        bare: unused. It is kept so that the sites of stored jobs can still be loaded.
     """
 
     row: float
@@ -84,7 +84,7 @@ def choose_what_burns(shot: Shot) -> list[dict[str, Any]]:
 
 
 def _leans(shot: Shot) -> list[float]:
-    """Return how far flames trail behind what the camera follows, in each frame."""
+    """Return for each frame how far flames lean behind a followed vehicle, from the camera's horizontal speed."""
     frames, first = np.unique([view.frame for view in shot.views], return_index=True)
     if len(frames) < 2:
         return [0.0] * len(shot)
@@ -94,7 +94,7 @@ def _leans(shot: Shot) -> list[float]:
 
 
 def site_along_path(path: Sequence[tuple[float, float, float]], site: FireSite) -> list[FireSite]:
-    """Return a site at each point of a :meth:`Shot.track`."""
+    """Return a copy of a site for each point of a :meth:`Shot.track`, moved and scaled to that point."""
     half = (site.right - site.left) / 2
     return [
         FireSite(row, column - scale * half, column + scale * half, scale * site.height)
@@ -103,7 +103,7 @@ def site_along_path(path: Sequence[tuple[float, float, float]], site: FireSite) 
 
 
 def _followed_vehicle(shot: Shot) -> tuple[float, float] | None:
-    """Return the row and column of a large vehicle that most frames show there, or None."""
+    """Return the row and column of a large vehicle that keeps its position in most views, or None."""
     is_vehicle = [view.parts("vehicle") > CERTAIN_VEHICLE for view in shot.views]
     always = np.mean(is_vehicle, 0) >= MIN_VEHICLE_VIEWS
     if float(always.mean()) < MIN_VEHICLE_AREA:
@@ -120,22 +120,22 @@ def _choose_sites(
     Each site is returned as a list with an item for every frame.
 
     Args:
-        afloat: whether wood burns that drifts on water. Otherwise fires keep away from it.
-        min_score: the score below which not even the best site burns.
+        afloat: whether to put the fires on water, like burning driftwood. Otherwise they keep away from water.
+        min_score: the minimum score of the best site. Below it, no site is returned.
     """
-    hiding = (*LIVING, "other") if shot.framing.kind == "tabletop" else LIVING
-    ratings = [_Ratings.of(view, hiding, afloat=afloat) for view in shot.views]
+    occluders = (*LIVING, "other") if shot.framing.kind == "tabletop" else LIVING
+    ratings = [_Ratings.from_view(view, occluders, afloat=afloat) for view in shot.views]
     shifts = shot.shifts
-    unserved = list(range(len(ratings)))
+    uncovered = list(range(len(ratings)))
     chosen: list[list[FireSite]] = []
     columns: list[int] = []
-    while unserved and len(chosen) < MAX_FIRES:
-        total = SceneMap.total([ratings[n].score for n in unserved], shifts[unserved])
-        if float(total.values.max()) < (MIN_SCORE if chosen else min_score) * len(unserved):
+    while uncovered and len(chosen) < MAX_FIRES:
+        total = SceneMap.total([ratings[n].score for n in uncovered], shifts[uncovered])
+        if float(total.values.max()) < (MIN_SCORE if chosen else min_score) * len(uncovered):
             break
         # Take the cell that is best over all views that have no fire yet, and shape its fire in its best view.
         cell = total.first + np.unravel_index(int(total.values.argmax()), total.values.shape)
-        best = max(unserved, key=lambda n: _value_at(ratings[n].score, cell + shifts[n]))
+        best = max(uncovered, key=lambda n: _value_at(ratings[n].score, cell + shifts[n]))
         site = ratings[best].site(cell + shifts[best])
         frame = shot.views[best].frame
         path = site_along_path(shot.track(frame, site.row, site.spot.column), site)
@@ -148,18 +148,18 @@ def _choose_sites(
             columns.append(cell[1])
         left_over = [
             n
-            for n in unserved
+            for n in uncovered
             if _value_at(ratings[n].in_sight, cell + shifts[n]) < 0.3
             or not path[shot.views[n].frame].is_near
         ]
-        unserved = [n for n in left_over if n != best]
+        uncovered = [n for n in left_over if n != best]
     return _fill_gaps_of_pan(shot, ratings, chosen) if chosen else []
 
 
 def _fill_gaps_of_pan(
     shot: Shot, ratings: Sequence[_Ratings], paths: list[list[FireSite]]
 ) -> list[list[FireSite]]:
-    """Add fires for the frames that a fast pan leaves without one. The nearest view says where one can stand."""
+    """Add fires for the frames that a fast pan leaves without one. Each site is chosen in the view nearest in time."""
     aspect = ratings[0].score.shape[1] / GRID_ROWS
     for frame in range(len(shot)):
         sites = [path[frame] for path in paths]
@@ -178,7 +178,7 @@ class _Ratings:
     """How well a fire would suit each cell of one view.
 
     Args:
-        fuel: how well the cell burns.
+        fuel: the cell's flammability.
         score: all criteria together.
         in_sight: how much of a fire there would be inside the frame.
         heights: how high the flames would be at each row.
@@ -192,8 +192,8 @@ class _Ratings:
     overlap: np.ndarray
 
     @classmethod
-    def of(cls, view: View, hiding: tuple[str, ...], *, afloat: bool) -> _Ratings:
-        fuel = FLAMMABILITY["driftwood"] * view.parts("water") if afloat else _fuel_in(view)
+    def from_view(cls, view: View, occluders: tuple[str, ...], *, afloat: bool) -> _Ratings:
+        fuel = FLAMMABILITY["driftwood"] * view.parts("water") if afloat else _flammability(view)
         horizon = view.horizon
         rows = (np.arange(GRID_ROWS, dtype=np.float32)[:, None] + 0.5) / GRID_ROWS
         columns = (np.arange(fuel.shape[1], dtype=np.float32) + 0.5) / GRID_ROWS
@@ -203,7 +203,7 @@ class _Ratings:
         aside = np.minimum(columns, columns[-1] + 0.5 / GRID_ROWS - columns)
         in_sight = in_sight * smoothstep(aside / columns[-1], *SIDE_MARGINS)
         # Flames would hide behind whoever stands where they rise.
-        living = view.parts(*hiding)
+        living = view.parts(*occluders)
         body = (GRID_ROWS // 4 | 1, GRID_ROWS // 4 | 1)
         hidden = cv2.blur(living, body, anchor=(body[0] // 2, body[1] - 1))
         uncrowded = np.clip(1 - 4 * hidden, 0, 1)
@@ -225,9 +225,9 @@ class _Ratings:
         fuel = cv2.blur(self.fuel, (3, 3))[row]
         has_people = cv2.blur(self.overlap, (GRID_ROWS // 6 | 1, 1))[row] > OVERLAP_AT_HALF_SCORE
         stops = np.flatnonzero((fuel < 0.6 * fuel[column]) | (has_people & ~has_people[column]))
-        reach = GRID_ROWS * height * (0.15 + 1.3 * float(min(fuel[column], 1)))
-        left = max([column - reach, *stops[stops < column]])
-        right = min([column + reach, *stops[stops > column]])
+        max_spread = GRID_ROWS * height * (0.15 + 1.3 * float(min(fuel[column], 1)))
+        left = max([column - max_spread, *stops[stops < column]])
+        right = min([column + max_spread, *stops[stops > column]])
         row, left, right = ((cells + 0.5) / GRID_ROWS for cells in (row, left, right))
         return FireSite(row, left, right, height)
 
@@ -245,12 +245,13 @@ def _overlap_with_people(living: np.ndarray, heights: np.ndarray) -> np.ndarray:
 
 
 def _value_at(field: np.ndarray, cell: np.ndarray) -> float:
+    """Return a field's value at a row and column, or 0 outside the field."""
     inside = (cell >= 0).all() and (cell < field.shape).all()
     return float(field[tuple(cell)]) if inside else 0.0
 
 
-def _fuel_in(view: View) -> np.ndarray:
-    """Return how well each cell burns, in [0, 1]. People, animals, water and the sky do not."""
+def _flammability(view: View) -> np.ndarray:
+    """Return the flammability of each cell, in [0, 1]. It is 0 for people, animals, water and the sky."""
     red, green, blue = cv2.split(view.colors)
     # Dry grass is rougher than sand.
     light = view.picture[..., 1].astype(np.float32) / (255 if view.picture.dtype == np.uint8 else 1)

@@ -19,14 +19,14 @@ LIGHT_COLOR = (1.0, 0.6, 0.2)
 
 NEAR_LIGHT_SIGMA = 0.033  # frame heights
 FAR_LIGHT_SIGMA = 0.14
-DAYLIGHT_LEVEL = 0.3  # mean value of a frame from which the fire's light looks weaker
-LIGHT_GAIN = 15.0  # on what is close to the flames, in multiples of its own light
-RIM_LIGHT = 0.05  # on the side of people that faces the flames
+DAYLIGHT_LEVEL = 0.3  # in frames with a higher mean value, the fire's light is weakened
+LIGHT_GAIN = 15.0  # the fire's light on nearby surfaces, in multiples of their filmed light
+RIM_LIGHT = 0.05  # strength of the light on the side of people that faces the flames
 BLOOM_GAIN = 1.15
 BLACK_REFLECTANCE = 0.022  # fraction of the light that even black things reflect
 SCORCH_DARKENING = 0.55  # fraction of the light that is lost behind the flames
 POOL_AXES = (0.3, 0.8)  # half height and width of the lit ground, relative to a flame's height
-REFLECTION_GAIN = 0.9  # of flames in water
+REFLECTION_GAIN = 0.9  # brightness of the flames' reflection in water
 SMOKE_OPACITY = 0.72
 VEHICLE_SMOKE_OPACITY = 0.9
 
@@ -69,7 +69,7 @@ def draw_light_and_smoke(scene: Scene, canvas: Canvas, flames: Flames, glow: np.
     smoke = np.minimum(opacity * smoke, 1)
     added = tint(smoke * firelight, color)
     added += tint(smoke * (0.04 + (0.15 + 0.45 * mean) * daylight), 0.8 + 0.25 * color)
-    # Fold the light, the smoke and the halo into one factor and one summand, so that the frame is touched once.
+    # Fold the light, the smoke and the halo into one gain and one offset, so that the frame is touched once.
     unscreened = 1 - tint(np.minimum(halo, 1), color)
     gain = scale(cv2.resize(gain, smoke.shape[::-1]) * unscreened, 1 - smoke)
     added = scene.enlarged(1 - unscreened * (1 - np.minimum(added, 1)))
@@ -77,10 +77,10 @@ def draw_light_and_smoke(scene: Scene, canvas: Canvas, flames: Flames, glow: np.
 
 
 def _incident_light(scene: Scene, flames: Flames, near: np.ndarray, far: np.ndarray) -> np.ndarray:
-    """Return how much of the fire's light falls on each coarse cell, given the glow with a narrow and a wide blur."""
+    """Return how much of the fire's light falls on each coarse cell, given its glow blurred narrowly and widely."""
     pool = ellipses_at_feet(scene, flames, POOL_AXES)
     pool = cv2.GaussianBlur(pool, (0, 0), 0.12 * len(pool), sigmaY=0.05 * len(pool))
-    # The side of a figure that faces the fire is where its matte grows as the light falls.
+    # A figure's edge faces the fire where the gradients of its matte and of the light point in opposite directions.
     figures = scene.coarse_parts(*FOREGROUND)
     matte_slope = cv2.Sobel(blur(figures, 1), cv2.CV_32F, 1, 0)
     faces_fire = np.maximum(-matte_slope * cv2.Sobel(np.sqrt(far), cv2.CV_32F, 1, 0), 0)
@@ -107,7 +107,7 @@ def _rising_smoke(scene: Scene, source: np.ndarray, lean: float) -> tuple[np.nda
 
     Args:
         source: a coarse field.
-        lean: how far it drifts to the right for each step that it rises.
+        lean: the smoke's drift to the right per unit of rise.
     """
     # Carry the smoke up row by row, and spread it a little in each.
     rising = np.zeros_like(source)

@@ -18,14 +18,14 @@ from soundini.scene.parts import LIVING
 
 FLAMES_PER_FIRE = 14
 
-SITE_DEPTH = 0.16  # of the burning ground, relative to the flames' height
+SITE_DEPTH = 0.16  # vertical extent of the burning ground, relative to the flames' height
 MIN_FLAME_HEIGHT = 0.06  # frame heights
 CANDIDATE_SPACING = (20.0, 30.0)  # units between possible flames in a region, down and right
 MIN_COVERAGE = 0.02  # fraction of a region that flames cover at a small amount
 REGION_COVERAGE = 1.2  # the same at the full amount; flames overlap
 CLOSE_UP_COVERAGE = 1.3  # the same where flames rise behind people
 MAX_VEHICLE_ASPECT = 2.8  # anything longer is a row of vehicles
-THING_MIN_HEIGHT = 0.16  # of flames on an object, in frame heights
+THING_MIN_HEIGHT = 0.16  # minimum height of the tallest flame on an object, in frame heights
 THING_HEIGHT_GAIN = 0.9  # added height, relative to the object's size
 THING_MAX_HEIGHT = 0.55
 
@@ -109,7 +109,7 @@ def _on_vehicle(scene: Scene, point: tuple[float, float]) -> Flames:
     # Half the side of a box is its standard deviation times the square root of 3.
     half_height = 1.73 * float(np.sqrt((body * (rows - row) ** 2).sum() / total))
     half_width = 1.73 * float(np.sqrt((body * (columns - column) ** 2).sum() / total))
-    # Of a row of vehicles, one burns.
+    # In a row of vehicles, only one burns.
     aside = max(0.0, half_width - MAX_VEHICLE_ASPECT * half_height)
     column = min(max(point[1] * height, column - aside), column + aside)
     half_width -= aside
@@ -142,7 +142,7 @@ def _on_thing(scene: Scene, thing: Thing) -> Flames:
 
 
 def _row_of_flames(scene: Scene, name: str, count: int) -> tuple[np.ndarray, np.ndarray]:
-    """Return the random numbers of some flames, ``[N, 4]``, and their positions from -1 to 1, evenly spread."""
+    """Return the random numbers of ``count`` flames, ``[N, 4]``, and their evenly spread positions from -1 to 1."""
     random = scene.draws(name).rng.random((count, 4))
     return random, 2 * (np.arange(count) + random[:, 0]) / count - 1
 
@@ -156,13 +156,13 @@ def _growth(scene: Scene, random: np.ndarray) -> np.ndarray:
 def _in_region(scene: Scene) -> Flames:
     """Choose the flames in a region, or behind people where no ground is seen.
 
-    The candidates are a jittered lattice. The best burn, and so many of them that they cover a fraction of the region
-    that grows with the amount.
+    The candidates lie on a jittered lattice. The highest-scoring ones burn, until they cover a target fraction of the region.
+    That fraction grows with the amount.
     """
     feet, heights, random, scores = _candidates(scene)
     max_coverage = REGION_COVERAGE if scene.has_region else CLOSE_UP_COVERAGE
     wanted_area = float(scene.matte.sum() * lerp(MIN_COVERAGE, max_coverage, scene.amount))
-    # Bisect the score from which flames burn. The soft threshold keeps flames from jumping up when another one dies.
+    # Find the score threshold by bisection. The threshold is soft, which keeps flames from jumping up when another one dies.
     low = 0.25
     high = float(scores.max()) + 0.3
     for _ in range(12):
@@ -208,28 +208,28 @@ def _candidates(scene: Scene) -> tuple[np.ndarray, ...]:
         # Without this, somebody's cap seems to burn.
         clear_of_people *= 1 - (1 - near) * _read_coarse(scene, people, feet)
     on_fuel = tuple((feet - shift + camera).astype(np.float32).T[:, None])
-    cell = (80 * scene.unit, 150 * scene.unit)
-    patches = scene.noise("patches", cell, on_fuel, octaves=2)[0]
+    feature_size = (80 * scene.unit, 150 * scene.unit)
+    patches = scene.noise("patches", feature_size, on_fuel, octaves=2)[0]
     flicker = scene.noise("alive", 30 * scene.unit, on_fuel, period=1.5, octaves=1)[0]
     flammability = _read_coarse(scene, fuel, feet) * in_sight * clear_of_people
     return feet, heights, random, flammability * (3 * patches**2 + 0.2 * flicker)
 
 
 def _headroom(scene: Scene) -> np.ndarray:
-    """Return how high flames can be at each coarse cell without leaving the region, pixels."""
+    """Return the maximum flame height in pixels that stays inside the region, as a coarse field."""
     height = scene.size[0]
     inside = scene.coarse(scene.matte) > 0.5
     if inside.all():
         return np.full(inside.shape, 2 * height, np.float32)
     above = np.cumsum(inside, 0, np.float32)
-    room = np.minimum(3 * _distance_to_sides(inside), 10 * distance_inside(inside))
-    return np.minimum(room, above) * np.float32(height / len(inside))
+    side_limit = np.minimum(3 * _distance_to_sides(inside), 10 * distance_inside(inside))
+    return np.minimum(side_limit, above) * np.float32(height / len(inside))
 
 
 def _fuel_map(scene: Scene) -> tuple[np.ndarray, np.ndarray, bool]:
-    """Return a coarse map of how well things burn, the point that flames move with, and whether they rise behind people.
+    """Return a coarse map of flammability, the anchor point that the flames move with, and whether they rise behind people.
 
-    In a chosen region everything burns, most of all low in it. Elsewhere flames rise behind people and from below the frame.
+    All of a chosen region burns, its lower part most. Without a region, flames rise behind people and from below the frame.
     """
     matte = scene.coarse(scene.matte)
     if matte.min() < 0.5:
@@ -245,7 +245,7 @@ def _fuel_map(scene: Scene) -> tuple[np.ndarray, np.ndarray, bool]:
 
 
 def _distance_to_sides(inside: np.ndarray) -> np.ndarray:
-    """Return the distance in columns to the region's end in the same row. The frame's own sides do not count."""
+    """Return each pixel's horizontal distance to the edge of the region. The frame's own sides are ignored."""
     count = inside.shape[1]
     columns = np.arange(count)
     left = np.maximum.accumulate(np.where(inside, -count, columns), 1)

@@ -1,6 +1,6 @@
 """The effect ``music``: stage lights, a neon outline, a pulse or a glitch, on the beat and in the colours of the harmony.
 
-``scene.moment.music`` says what the music does, see :class:`~soundini.kit.music.Music`. The first two styles have modules of
+``scene.moment.music`` holds the music's state, see :class:`~soundini.kit.music.Music`. The first two styles have modules of
 their own. A *unit* is a pixel of a frame that is 540 pixels high.
 """
 
@@ -35,18 +35,18 @@ PALETTES = {
 }
 """Pairs of colours, in their order around the circle of fifths. None is a saturated red, whose flashes do most harm."""
 
-DRUMS_PUNCH = 4.5  # from which a recording is driven by drums, see Music.punch
+DRUMS_PUNCH = 4.5  # minimum Music.punch of a recording that is driven by drums
 HARD_DRUMS_PUNCH = 6.5
-BASS_DEPTH = 0.125  # from which it is driven by its bass, see Music.depth
+BASS_DEPTH = 0.125  # minimum Music.depth of a recording that is driven by its bass
 
-PULSE_DECAY_SECONDS = 0.15  # of zoom and exposure; if they differed, one onset would flash twice
+PULSE_DECAY_SECONDS = 0.15  # shared by zoom and exposure, or one onset would flash twice
 ZOOM_AND_SHAKE = {
     "lights": (0.022, 0),
     "neon": (0.022, 0),
     "pulse": (0.1, 11),
     "glitch": (0.035, 4),
 }
-"""The fraction by which an onset zooms in, and the units by which it shakes, in each style."""
+"""For each style: the zoom at an onset as a fraction, and the shake in units."""
 
 
 class MusicSettings(Settings):
@@ -71,9 +71,9 @@ class MusicSettings(Settings):
 def music(scene: Scene[MusicSettings], canvas: Canvas) -> Iterator[Layer]:
     """Light the scene like a stage, outline it in neon, or let it pulse or glitch, on the beat."""
     chosen = scene.settings.style
-    suited = "neon" if scene.thing else choose_style(scene.moment.music)
-    style = suited if chosen == "auto" else chosen
-    amount = 1 - (1 - scene.amount) ** 2  # the house lights stay down through a softer bar
+    automatic = "neon" if scene.thing else choose_style(scene.moment.music)
+    style = automatic if chosen == "auto" else chosen
+    amount = 1 - (1 - scene.amount) ** 2  # keeps the scene dark through a quieter bar
     colors = _choose_colors(scene)
     if style in ("lights", "neon"):
         dark, light = (render_stage_lights if style == "lights" else render_neon)(scene, colors)
@@ -92,7 +92,7 @@ def music(scene: Scene[MusicSettings], canvas: Canvas) -> Iterator[Layer]:
 
 
 def choose_style(music: Music) -> str:
-    """Choose a style from the whole recording, so that it is the same in every part of it."""
+    """Choose a style from statistics of the whole recording, so that the style never changes midway."""
     if music.depth >= BASS_DEPTH and music.punch >= DRUMS_PUNCH:
         return "pulse" if music.punch >= HARD_DRUMS_PUNCH else "glitch"
     return "neon" if music.punch >= HARD_DRUMS_PUNCH else "lights"
@@ -106,7 +106,7 @@ def _choose_colors(scene: Scene[MusicSettings]) -> np.ndarray:
     pairs = np.array([[rgb(color) for color in pair] for pair in PALETTES.values()])
     number, fraction = divmod(music.harmony * len(pairs), 1)
     before, after = pairs.take([int(number), int(number) + 1], 0, mode="wrap")
-    softness = 0.5 - 0.49 * music.clarity  # mixtures are paler, and only needed where colours glide
+    softness = 0.5 - 0.49 * music.clarity  # mixtures are paler, so cross-fade only without a beat
     mixed = lerp(before, after, smoothstep(fraction, 0.5 - softness, 0.5 + softness))
     return mixed / mixed.max(1, keepdims=True)
 
@@ -128,7 +128,7 @@ def _move_camera(image: np.ndarray, scene: Scene, force: float, style: str) -> n
 
 
 def _pulse(scene: Scene, image: np.ndarray, colors: np.ndarray) -> np.ndarray:
-    """Return a contrasty image whose exposure leaps at each onset, while colour leaks in from its corners."""
+    """Return a high-contrast image whose exposure jumps at each onset, with coloured light leaks in its corners."""
     music = scene.moment.music
     rows, columns = scene.coarse_grid
     across = 2 * columns / scene.size[1] - 1

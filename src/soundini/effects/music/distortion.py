@@ -17,7 +17,7 @@ SCAN_LINE_SPACING = 4  # pixels of a frame that is 540 pixels high
 
 
 def transform(image: np.ndarray, zoom: float, turn: float = 0.0, shift: complex = 0) -> np.ndarray:
-    """Enlarge an image about its middle, turn it by some degrees, and shift it."""
+    """Zoom an image about its centre, rotate it by ``turn`` degrees, and shift it."""
     height, width = image.shape[:2]
     matrix = cv2.getRotationMatrix2D(((width - 1) / 2, (height - 1) / 2), turn, zoom)
     matrix[:, 2] += shift.real, shift.imag
@@ -40,7 +40,7 @@ def split_channels(image: np.ndarray, shift: complex) -> np.ndarray:
 def add_ghosts(
     image: np.ndarray, figures: np.ndarray, shift: complex, colors: np.ndarray
 ) -> np.ndarray:
-    """Put a coloured copy of the figures in a matte behind them, on either side."""
+    """Draw two tinted copies of the figures behind them, shifted left and right. ``figures`` is their matte."""
     if abs(shift) < 1 or float(figures.max()) < 0.5:
         return image
     solid = smoothstep(figures, 0.4, 0.8)
@@ -52,11 +52,11 @@ def add_ghosts(
 
 
 def tear(image: np.ndarray, rng: np.random.Generator, force: float, colors: np.ndarray) -> None:
-    """Slide bands of an image sideways, and misplace and stain blocks of it, in place.
+    """Imitate a corrupted signal in place: shift horizontal bands sideways, and tint or smear random blocks.
 
     Args:
-        force: in [0, 1]. The same random numbers with less force give a part of the same damage.
-        colors: of the stains, ``[n, 3]``.
+        force: the strength, in [0, 1]. With the same random numbers, a lower force gives a subset of the same damage.
+        colors: the tints of the blocks, ``[n, 3]``.
     """
     height, width = image.shape[:2]
     for top, thickness, slide, threshold in rng.random((MAX_TORN_BANDS, 4)).tolist():
@@ -81,7 +81,7 @@ def tear(image: np.ndarray, rng: np.random.Generator, force: float, colors: np.n
 
 
 def scan_lines(scene: Scene, depth: float) -> np.ndarray:
-    """Return a factor for each row that draws the lines of a monitor, and a band that rolls down it: ``[H, 1, 1]``."""
+    """Return a gain per row, ``[H, 1, 1]``, that imitates a monitor's scan lines and a bright band that rolls down."""
     rows = np.arange(scene.size[0], dtype=np.float32)
     lines = np.cos(2 * np.pi * rows / max(2, round(SCAN_LINE_SPACING * scene.unit)))
     rolling = np.cos(np.pi * (rows / len(rows) - 0.3 * scene.moment.time % 1)) ** 16

@@ -1,4 +1,4 @@
-"""The music's style ``neon``: glowing tubes outline the figures, and copies of them fly off to the beat.
+"""The music's style ``neon``: glowing tubes outline the figures, and copies of the outlines fly outwards on the beat.
 
 *Figures* are people, animals and vehicles, or the object that the user chose. Points are complex numbers: column + i row. A
 *unit* is a pixel of a frame that is 540 pixels high.
@@ -17,14 +17,14 @@ from soundini.kit.lamps import halo_around
 from soundini.kit.strokes import draw_lines
 
 SPACING = 2  # units between the points at which outlines are found
-OUTLINE_THRESHOLD = 0.35  # of a figure's matte
-FIGURE_AREA_RANGE = (0.003, 0.01)  # fractions of the frame, in which an outline fades in
+OUTLINE_THRESHOLD = 0.35  # value of a figure's matte at which its outline is traced
+FIGURE_AREA_RANGE = (0.003, 0.01)  # an outline fades in as its share of the frame crosses this
 RELATIVE_AREA_RANGE = (0.06, 0.2)  # the same, relative to the largest figure
-MARGIN_POINTS = 16  # by which an outline runs outside the frame where its figure leaves it
-SMOOTHING_POINTS = 11  # of an outline that are averaged
+MARGIN_POINTS = 16  # padding, so that a cropped figure's outline closes outside the frame
+SMOOTHING_POINTS = 11  # window of the moving average along an outline
 TRAIL_COUNT = 5
-POINTS_PER_COLOR = 4  # along an outline
-EDGE_COVERAGE = 0.09  # fraction of the frame that its strongest edges cover
+POINTS_PER_COLOR = 4  # length of the segments of one colour along an outline
+EDGE_COVERAGE = 0.09  # fraction of the pixels that are treated as strong edges
 MIN_EDGE_SLOPE = 0.06
 
 
@@ -69,7 +69,7 @@ def _find_outlines(scene: Scene, figures: np.ndarray) -> list[tuple[np.ndarray, 
     grown = cv2.dilate(figures, np.ones((3, 3), np.uint8))
     solid = np.pad((grown > OUTLINE_THRESHOLD).astype(np.uint8), MARGIN_POINTS, "edge")
     contours, _ = cv2.findContours(solid, cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_NONE)
-    # What lies in the margin does not count.
+    # Exclude the padding from the areas.
     ends = np.add(figures.shape[::-1], MARGIN_POINTS, dtype=np.int32)
     sizes = [cv2.contourArea(each.clip(MARGIN_POINTS, ends)) / figures.size for each in contours]
     largest = max(sizes, default=0) + 1e-6
@@ -89,12 +89,12 @@ def _draw_trails(tubes: np.ndarray, scene: Scene, line: np.ndarray, colors: np.n
     """Draw copies of an outline that each onset throws outwards, and that swing from side to side through the bar."""
     music = scene.moment.music
     thrown = (1 - math.exp(-(music.age + 0.03) / 0.06)) * music.pulse(0.3)
-    reach = 0.45 + 0.3 * music.energy + 0.6 * music.swell + 0.8 * music.build + 1.7 * thrown
+    spacing = 0.45 + 0.3 * music.energy + 0.6 * music.swell + 0.8 * music.build + 1.7 * thrown
     middle = complex(np.real(line).mean(), 0.5 * (np.imag(line).mean() + np.imag(line).max()))
     size = max(float(np.abs(line - middle).mean()), 90 * scene.unit)
     for number in range(TRAIL_COUNT, 0, -1):
         swing = math.sin(2 * math.pi * music.phase - 0.3 * number)
-        step = reach * number * scene.unit
+        step = spacing * number * scene.unit
         copy = middle + (line - middle) * (1 + 10 * step / size) + 15 * step * swing
         fade = 1 - number / (TRAIL_COUNT + 1.5)
         color = lerp(colors[1], colors[0], number / TRAIL_COUNT) * fade
@@ -137,7 +137,7 @@ def _color_edges(scene: Scene, edges: np.ndarray, colors: np.ndarray) -> np.ndar
 
 
 def _colored_halo(scene: Scene, light: np.ndarray) -> np.ndarray:
-    """Return the glow around thin lights at a quarter of their size. It has their colour, without their white."""
+    """Return the glow around thin lights on a small grid. White is removed first, so that the glow is saturated."""
     small = shrink(light, scene.grid_size(4))
     small -= 0.7 * np.minimum.reduce(cv2.split(small))[..., None]
     return halo_around(scene, small, ((1.5, 6), (2.2, 36)))

@@ -17,16 +17,16 @@ from soundini.kit.strokes import draw_lines
 
 UNLIT_COLOR = (0.85, 0.8, 1.35)
 FIGURE_LIGHT = 0.42  # fraction of their filmed light that figures keep
-SPOT_LIGHT = 0.4  # and that they get back from a soft spotlight
+SPOT_LIGHT = 0.4  # additional fraction that a soft spotlight restores
 SPACING = 3  # units between the points at which light is computed
-LAMPS_PER_FRAME_HEIGHT = 3.4  # of the frame's width
+LAMPS_PER_FRAME_HEIGHT = 3.4  # lamps per frame height of width
 LAMP_RADIUS = 0.007  # frame heights
 POOL_ASPECT = 0.26  # height of a pool of light, relative to its width
 POOL_WIDTH = 1.3  # relative to the beam's width
-HAZE_CELL = (60, 130)  # height and width of its swirls, in units
+HAZE_SWIRL_SIZE = (60, 130)  # height and width of the haze's swirls, in units
 HAZE_DRIFT = 25.0  # units a second
 LASERS_PER_FAN = 9
-LASER_SECONDS = (3.0, 7.0)  # after a drop, between which the lasers fade
+LASER_SECONDS = (3.0, 7.0)  # the lasers fade out between these times after a drop in the music
 
 
 @dataclass(frozen=True)
@@ -36,7 +36,7 @@ class Beam:
     Args:
         target: where the beam meets the ground, if there is any.
         spread: how much its radius grows with its length.
-        color: multiplied by the beam's brightness.
+        color: RGB, premultiplied by the beam's brightness.
     """
 
     lamp: complex
@@ -66,7 +66,7 @@ def render_stage_lights(scene: Scene, colors: np.ndarray) -> tuple[np.ndarray, n
 
 
 def performers(scene: Scene) -> np.ndarray:
-    """Return the matte of the figures in front of the lights. If the region is a figure, the lights play on that instead."""
+    """Return the matte of the figures that occlude the beams. It is empty if the chosen region is itself mostly a figure."""
     share = region_mean(scene, scene.coarse(scene.subject)) if scene.has_region else 0
     return scene.subject * (1 - smoothstep(share, 0.3, 0.5))
 
@@ -74,7 +74,7 @@ def performers(scene: Scene) -> np.ndarray:
 def dim_house_lights(scene: Scene, figures: np.ndarray) -> np.ndarray:
     """Return the frame dark and bluish, except for the figures in a matte of any size.
 
-    Half of their light is soft, so that a wrong outline looks like the edge of a spotlight.
+    Half of the figures' light is blurred, so that an error in their matte looks like the edge of a spotlight.
     """
     spot = smoothstep(blur(scene.coarse(figures), 2.5 * scene.unit), 0, 0.8)
     kept = FIGURE_LIGHT * figures + SPOT_LIGHT * cv2.resize(spot, figures.shape[::-1])
@@ -92,7 +92,7 @@ def roll_off_highlights(light: np.ndarray) -> np.ndarray:
 
 
 def _aim_beams(scene: Scene, colors: np.ndarray) -> list[Beam]:
-    """Aim a row of lamps at the top of the frame. They sweep once in a bar, and take another formation in each."""
+    """Aim a row of lamps that hang at the top of the frame. They sweep once per bar, and each bar has a random formation."""
     music = scene.moment.music
     width = scene.size[1] / scene.size[0]
     count = 2 * int(np.clip(round(LAMPS_PER_FRAME_HEIGHT * width / 2), 2, 4))
@@ -120,7 +120,7 @@ def _aim_beams(scene: Scene, colors: np.ndarray) -> list[Beam]:
 
 
 def _formation(scene: Scene, bar: int, places: np.ndarray) -> np.ndarray:
-    """Return where lamps point in a bar: across from -1 to 1, and from far (0) to near (1)."""
+    """Return two rows with each lamp's target in a bar: from left (-1) to right (1), and from far (0) to near (1)."""
     music = scene.moment.music
     angle = 2 * np.pi * music.phase
     rng = scene.draws("formation", bar).rng
@@ -174,8 +174,8 @@ def _haze(scene: Scene) -> np.ndarray:
     rows, columns = scene.coarse_grid
     curl = 130 * unit * scene.noise("curl", 120 * unit, period=5, octaves=2)
     at = rows + curl, columns - curl - HAZE_DRIFT * unit * scene.moment.time
-    cell = HAZE_CELL[0] * unit, HAZE_CELL[1] * unit
-    return 0.5 + smoothstep(scene.noise("haze", cell, at, period=4), 0.2, 0.8)
+    swirl_size = HAZE_SWIRL_SIZE[0] * unit, HAZE_SWIRL_SIZE[1] * unit
+    return 0.5 + smoothstep(scene.noise("haze", swirl_size, at, period=4), 0.2, 0.8)
 
 
 def _add_lasers(light: np.ndarray, scene: Scene, colors: np.ndarray) -> None:

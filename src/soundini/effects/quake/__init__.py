@@ -30,7 +30,7 @@ SHAKE_DISTANCE = 13.0  # units
 ROLL_DEGREES = 0.9
 OVERSCAN = 0.07  # zoom that keeps the border of the shaking image out of sight
 OPEN_AIR_RANGE = (0.03, 0.2)
-"""Fractions of sky in the frame, in which less and less falls from above."""
+"""Falling debris fades out as the sky's fraction of the frame grows across this range."""
 GRIT = (Particles("grit", 17, 2.5, 0.55, speed=0.6, opacity=0.6, hidden=0.6),)
 
 
@@ -79,8 +79,8 @@ def _raise_dust(
     """Draw dust and falling stones, and darken the frame around its subject.
 
     Args:
-        indoors: how much falls from above, from 0 to 1.
-        horizon: row from which the dust rises, frame heights. None stands for the bottom of an image without ground.
+        indoors: 1 without sky and 0 in the open air. It scales the debris that falls from above.
+        horizon: the row at which the dust starts, in frame heights. Without ground it is None, and dust rises from the bottom.
     """
     dust = scene.settings.dust
     color = ambient_light(scene) * DUST_COLOR
@@ -102,7 +102,7 @@ def _raise_dust(
 
 
 def _dust_weights(scene: Scene) -> np.ndarray:
-    """Return a small field of how much dust there is. It spares people and the middle of the frame."""
+    """Return a small field of the dust's density, which is lower over people and in the middle of the frame."""
     figures = blur(scene.coarse(scene.layers.front), 4 * scene.unit)
     rows, columns = (np.hanning(side).astype(np.float32) for side in figures.shape)
     middle = 0 if scene.has_region else np.sqrt(np.outer(rows, columns))

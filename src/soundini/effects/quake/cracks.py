@@ -20,22 +20,22 @@ from soundini.kit.ground import Plane, crop_to_frame, nearness
 from soundini.kit.surfaces import dry_land
 
 TILE_SIDE = 3.0  # frame heights, after which the cracks repeat
-MAIN_CRACKS = 3  # in a tile
-KINKS_PER_CRACK = 150  # of a main crack
-KINKS_PER_TURN = 8  # over which a crack keeps its direction
+MAIN_CRACKS = 3  # per tile
+KINKS_PER_CRACK = 150  # number of vertices of a main crack
+KINKS_PER_TURN = 8  # vertices between two changes of a crack's overall direction
 HALF_WIDTH = 0.042  # of a main crack, in frame heights
-BRANCH_COUNTS = (6, 2)  # of a main crack, and of each of its branches
+BRANCH_COUNTS = (6, 2)  # branches per main crack, and sub-branches per branch
 WALL_CRACK_WIDTH = 0.12  # relative to a crack in the ground
-LIT_DEPTH = 26.0  # units to which the far side of a crack is lit
+LIT_DEPTH = 26.0  # depth to which the far side of a crack is lit, in units
 EARTH_COLOR = (0.62, 0.5, 0.4)
-FADE_NEARNESS = 0.12  # relative size of things on the ground, at the row where cracks end
+FADE_NEARNESS = 0.12  # cracks fade out where the ground's perspective scale falls to this
 WALL_CRACKS = (((0.3, 0.14), 0.75), ((0.25, 0.86), -0.47 + 0.64j))
-"""One on each side of a head: a row and a column in fractions of the first frame, and a factor that scales and turns the tile."""
+"""Two cracks, left and right of a head: (row, column) as fractions of the first frame, and a complex scale and rotation."""
 
 
 @dataclass(frozen=True)
 class Crack:
-    """The points of a crack, its half width at each, and the opening from which it reaches each."""
+    """A polyline. For each point it holds the crack's half width, and the opening at which the crack reaches that point."""
 
     points: np.ndarray
     widths: np.ndarray
@@ -44,7 +44,7 @@ class Crack:
 
 @lru_cache(maxsize=4)
 def _grow_cracks(seed: int) -> tuple[Crack, np.ndarray, np.ndarray]:
-    """Return all cracks of a tile as one, the direction in which each point opens, and the index at which each crack ends."""
+    """Return a tile's cracks concatenated, the direction in which each point opens, and the end index of each crack."""
     rng = Draws(seed, "cracks").rng
     cracks = []
 
@@ -67,7 +67,7 @@ def _grow_cracks(seed: int) -> tuple[Crack, np.ndarray, np.ndarray]:
             thinner = 0.42 * widths.item(at)
             grow(points[at], branch, max(5, count // 3), thinner, reached.item(at), depth + 1)
 
-    for number in range(MAIN_CRACKS):  # the first runs through the foot of the first frame
+    for number in range(MAIN_CRACKS):  # crack 0 crosses the bottom of the first frame
         middle = number * TILE_SIDE / MAIN_CRACKS * (1 + 1j) + rng.uniform(-0.15, 0.15) + 0.5j
         vector = TILE_SIDE * 1j * np.exp(1j * (-1) ** number * rng.uniform(0.35, 0.8))
         grow(middle - vector / 2, vector, KINKS_PER_CRACK, HALF_WIDTH, 0.1 * number, 0)
@@ -105,14 +105,14 @@ def _draw_gaps(
                 mean_width = float(np.abs(projected[0, chosen] - projected[1, chosen]).mean())
                 outlines.append((mean_width, outline))
     field = np.zeros(scene.size, np.uint8)
-    # No outline is drawn thinner than a pixel or two, so thin ones are drawn fainter.
+    # OpenCV draws a polygon at least a pixel or two wide, so draw thinner cracks fainter instead.
     for pixels, outline in sorted(outlines, key=lambda each: each[0]):
         cv2.fillPoly(field, [outline], 255 * min(1, 0.1 + pixels / 3), cv2.LINE_AA, SUBPIXEL_BITS)
     return field * np.float32(min(1.0, 4 * opening) / 255)
 
 
 def _tiles_around(place: complex, rows: range) -> list[complex]:
-    """Return the corners of the tiles in three columns and some rows around a point."""
+    """Return the origins of the tiles around a point: three columns, in the given relative rows."""
     column, row = round(place.real / TILE_SIDE), round(place.imag / TILE_SIDE)
     return [
         TILE_SIDE * complex(column + right, row + away) for right in (-1, 0, 1) for away in rows
@@ -167,7 +167,7 @@ def _draw_wall_gaps(
     through: tuple[float, float],
     scaling: complex,
 ) -> np.ndarray:
-    """Return where the cracks of one of :data:`WALL_CRACKS` are open."""
+    """Return the matte of the open cracks for one item of :data:`WALL_CRACKS`."""
     height, frame_width = scene.size
     scaling *= height
     origin = complex(through[1] * frame_width, through[0] * height) + complex(*scene.moment.camera)

@@ -14,9 +14,9 @@ from soundini.kit.fragments import Sheet, ambient_light, fragment_unit, wrap_aro
 
 DUST_SPACING = 3  # units between the points at which dust is computed
 SPOUT_COUNT = 4  # in a square frame
-WRAP_MARGIN = 90  # units beyond the frame at which spouts and stones come in again
-STREAM_TOP_WIDTH = 11.0  # half of it, in units
-STREAM_WIDENING = 60.0  # from the top of the frame to its bottom
+WRAP_MARGIN = 90  # units beyond the frame at which spouts and stones wrap around
+STREAM_TOP_WIDTH = 11.0  # half width of a stream of dust at the top of the frame, in units
+STREAM_WIDENING = 60.0  # growth of that half width down to the bottom of the frame
 BILLOW_SCALE = 2.2  # units for each pixel of the billows' texture
 STONE_COLOR = (0.62, 0.56, 0.49)
 STONE_CORNERS = 7
@@ -27,9 +27,9 @@ class Rubble:
     """A layer of falling stones. Lengths are units.
 
     Args:
-        number: of stones in a square frame.
-        radius: of the largest. Most are much smaller.
-        speed: fraction of the effect's movement.
+        number: the number of stones in a square frame.
+        radius: the radius of the largest stone. Most are much smaller.
+        speed: factor on the effect's velocity.
         spread: how far they stray from their spout.
         smear: width + i height of their motion blur.
     """
@@ -94,18 +94,18 @@ def drop_rubble(
     """Draw falling stones in place.
 
     Args:
-        share: factor on their number.
-        foot: row at which the smallest land, frame heights.
-        visible: where nothing hides them, ``[H, W]``.
+        share: factor on the number of stones.
+        foot: row at which the smallest stones land, frame heights.
+        visible: the matte in which stones are not occluded, ``[H, W]``.
     """
     height, width = scene.size
     unit = fragment_unit(scene)
-    wanted = rubble.number * share * max(1, width / height)
-    numbers = np.arange(np.ceil(wanted), dtype=int)
-    random = scene.draws("rubble", rubble.number).rng.random((len(numbers), 5 + STONE_CORNERS))
+    count = rubble.number * share * max(1, width / height)
+    indices = np.arange(np.ceil(count), dtype=int)
+    random = scene.draws("rubble", rubble.number).rng.random((len(indices), 5 + STONE_CORNERS))
     pace, size, spin = random.T[2:5]
     rows, columns = _stone_positions(scene, rubble, *random.T[:3])
-    radii = rubble.radius * unit * np.minimum(wanted - numbers, 1) * (0.15 + 0.85 * size**3)
+    radii = rubble.radius * unit * np.minimum(count - indices, 1) * (0.15 + 0.85 * size**3)
     facets, light = _stone_facets(random[:, 5:], 50 * spin + 10 * (spin - 0.5) * scene.moment.time)
     outlines = (columns + 1j * rows)[:, None, None] + radii[:, None, None] * facets
     colors = (light * (0.6 + 0.6 * pace[:, None]))[..., None] * (ambient_light(scene) * STONE_COLOR)

@@ -56,8 +56,8 @@ DROPS = (
     Particles("middle", 15, 49, 0.5, speed=0.9, opacity=0.24, hidden=0.75),
     Particles("near", 55, 99, 0.8, speed=1.3, opacity=0.27),
 )
-GLOOM_GAIN = (0.37, 0.45, 0.53)  # on the daylight
-KEY_LIGHT_COLOR = (0.86, 0.93, 1.0)  # which keeps the subject visible
+GLOOM_GAIN = (0.37, 0.45, 0.53)  # RGB gain of the colour grade
+KEY_LIGHT_COLOR = (0.86, 0.93, 1.0)  # the key light keeps the subject visible
 BOLT_COLOR = np.array([0.9, 0.88, 1.1])
 BOLT_WIDTH = 0.4  # with its branches, in frame heights
 CONTRAST = 1.45
@@ -67,15 +67,15 @@ FLASH_ON_SCENE = 0.55  # in multiples of the daylight
 FLASH_IN_CLOUDS = 0.8
 FLASH_PEAK = 1.5  # extra light in the first moment, relative to the flash
 FLASH_PEAK_SECONDS = 0.1
-MIST_OPACITY = 0.4  # of sheets of rain at the horizon
-LOW_CLOUD_BASE = 0.3  # row down to which clouds hang without a sky, in frame heights
+MIST_OPACITY = 0.4  # opacity of the sheets of rain at the horizon
+LOW_CLOUD_BASE = 0.3  # lowest row of the clouds in a scene without sky, in frame heights
 PORTRAIT_CLOUD_BASE = 0.8
 FIGURE_MARGIN = 0.06  # frame heights that those clouds keep away from small figures
-CLOUD_FRINGE = 0.3  # frame heights over which they thin out
-PERSISTENCE = 0.6  # how far the weather outlasts the thunder, from 0 to 1
+CLOUD_FRINGE = 0.3  # height of those clouds' soft lower edge, in frame heights
+PERSISTENCE = 0.6  # how much the weather holds while the thunder decays, from 0 to 1
 DEFAULT_WIND = 0.55
-TREE_BEND = 18.0  # pixels at 540p by which that wind moves the top of a tree
-MIN_FLASH = 0.02  # brightness below which a flash is over
+TREE_BEND = 18.0  # displacement of treetops at the default wind, in pixels at 540p
+MIN_FLASH = 0.02  # a flash ends when its brightness falls below this
 
 
 class StormSettings(Settings):
@@ -154,7 +154,7 @@ def thunderstorm(scene: Scene[StormSettings], canvas: Canvas) -> Iterator[Layer]
         freshness = float(smoothstep(scene.moment.age, FLASH_PEAK_SECONDS, 0)) ** 0.5
         peak = FLASH_PEAK * flash * freshness
         canvas.light(light, rgb(settings.color) * RAIN_COLOR, amount=flash + peak)
-    # The eye keeps the bolt brighter than the light on the scene.
+    # The bolt fades more slowly than its light on the scene, like an afterimage.
     bolt_brightness = flash**0.5 * (1 - float(smoothstep(scene.moment.age, *BOLT_FADE_SECONDS)))
     if bolt_brightness > 0:
         bolt = draw_bolt(scene, target, _bolt_matte(scene, filmed_sky, target), settings.size)
@@ -172,14 +172,14 @@ def thunderstorm(scene: Scene[StormSettings], canvas: Canvas) -> Iterator[Layer]
 
 
 def _gaussian_at(scene: Scene, point: complex, reach: float) -> np.ndarray:
-    """Return a coarse field that falls from 1 at a point. Its reach is in frame heights."""
+    """Return a coarse Gaussian with a peak of 1 at a point. ``reach`` is its radius in frame heights."""
     rows, columns = scene.coarse_grid
     squared_distance = np.square(rows - point.imag) + 0.6 * np.square(columns - point.real)
     return np.exp(-squared_distance / (reach * scene.size[0]) ** 2)
 
 
 def _wet_reflection(scene: Scene, source: complex, width: float) -> np.ndarray:
-    """Return a coarse field of how wet ground reflects a light above a point. The width is in frame heights."""
+    """Return the reflection on wet ground of a light at ``source``, as a coarse field. The width is in frame heights."""
     rows, columns = scene.coarse_grid
     spread = width * scene.size[0] + 0.25 * np.abs(rows - source.imag)
     ground = blur(scene.coarse_parts("ground", "water"), 1.5)
@@ -187,7 +187,7 @@ def _wet_reflection(scene: Scene, source: complex, width: float) -> np.ndarray:
 
 
 def _mist(scene: Scene) -> np.ndarray:
-    """Return the opacity of sheets of rain, which veil what is far: a coarse field."""
+    """Return the opacity of sheets of rain, which veil the distance, as a coarse field."""
     rows, columns = scene.coarse_grid
     horizon = max(scene.horizon / scene.size[0], 0.25)
     below = rows / scene.size[0] - horizon
@@ -199,21 +199,21 @@ def _mist(scene: Scene) -> np.ndarray:
 
 
 def _low_clouds(scene: Scene, portrait: float) -> np.ndarray:
-    """Return where clouds hang in a scene without sky: high up, behind figures, and not on the ground."""
+    """Return the matte of the clouds for a scene without sky: high up, behind figures, and not on the ground."""
     rows, columns = scene.coarse_grid
     at = rows, columns - 20 * scene.unit * scene.moment.time
     rags = scene.noise("rags", (70 * scene.unit, 170 * scene.unit), at, period=6) - 0.5
     base = scene.size[0] * lerp(LOW_CLOUD_BASE, PORTRAIT_CLOUD_BASE, portrait)
     alpha = smoothstep((base - rows) / (CLOUD_FRINGE * scene.size[0]) + 0.6 * rags, -0.5, 0.5)
     alpha *= 1 - blur(scene.coarse_parts("ground", "water"), 2)
-    # The mattes of small figures lose heads and arms, which clouds would swallow.
+    # The mattes of small figures can miss heads and arms, so keep the clouds away from them.
     near = blur(scene.coarse(scene.layers.front), FIGURE_MARGIN * len(rows))
     alpha *= lerp(smoothstep(near, 0.4, 0), 1, portrait)
     return scene.enlarged(alpha) * scene.layers.background
 
 
 def _draw_sky(scene: Scene, canvas: Canvas, sun: float) -> np.ndarray:
-    """Draw clouds, which become the canvas's sky. Return a small field of how much of a flash shines through them."""
+    """Draw the storm clouds, and add any low clouds to ``canvas.sky``. Return a small field of the clouds' translucency."""
     sites = scene.sites or {}  # a stored job may have none
     skyline = scene.size[0] * sites.get("skyline", scene.layout.horizon) + scene.moment.camera[1]
     if scene.layout.sky < MIN_SKY_COVERAGE:
@@ -221,25 +221,25 @@ def _draw_sky(scene: Scene, canvas: Canvas, sun: float) -> np.ndarray:
         skyline = scene.size[0] * PORTRAIT_CLOUD_BASE
         canvas.sky = np.maximum(canvas.sky, _low_clouds(scene, sites.get("portrait", 0.0)))
     sky = canvas.sky
-    count = 1 + int(np.flatnonzero(sky.max(1) > 0.01).max(initial=-1))
-    if not count:
+    row_count = 1 + int(np.flatnonzero(sky.max(1) > 0.01).max(initial=-1))
+    if not row_count:
         return np.zeros((1, 1), np.float32)
-    colors, translucency = storm_sky(scene, count, skyline, sun)
+    colors, translucency = storm_sky(scene, row_count, skyline, sun)
     around = scene.enlarged(1.5 * blur(shrink(sky, scene.grid_size(2)), min(0.6, 1.5 * scene.unit)))
     image = canvas.picture
     decontaminate(image, scene.layers.front, min(1, 1.3 * canvas.amount) * sky)
-    for box in patches(around[:count], 0.002):
-        # Edges in front of the old, bright sky are dark in front of this one.
+    for box in patches(around[:row_count], 0.002):
+        # Darken the edges of objects, which still hold light from the filmed sky.
         edges = ((1 - sky[box]) * around[box]).clip(0, 0.55)
         alpha = min(1, 1.3 * canvas.amount) * sky[box]
         kept = (1 - edges * min(1, 3 * canvas.amount)) * (1 - alpha)
         add_scaled(scale(image[box], kept, out=image[box]), colors[box], alpha)
-    rows_below = round(len(translucency) * (len(sky) / count - 1))
+    rows_below = round(len(translucency) * (len(sky) / row_count - 1))
     return np.pad(translucency, ((0, rows_below), (0, 0)), "edge")
 
 
 def _flash_light(scene: Scene, target: complex) -> np.ndarray:
-    """Return the light that things reflect in a flash, which is hard and comes from one side."""
+    """Return the light that the scene reflects in a flash. The flash is a hard light from the bolt's side."""
     columns = scene.coarse_grid[1]
     towards_bolt = np.tanh((target.real - columns) / (0.3 * scene.size[0]))
     facing = towards_bolt * cv2.resize(surface_facing(scene), columns.shape[::-1])

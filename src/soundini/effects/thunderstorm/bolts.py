@@ -15,29 +15,29 @@ from soundini.kit.exposure import bloom
 from soundini.kit.open_sky import CANDIDATE_COLUMNS
 from soundini.kit.strokes import draw_lines
 
-CHANNEL_WIDTH = 1.9  # units, of the main channel
-LEAN_SIGMA = 0.08  # of a bolt's top from the column that it strikes, relative to its length
-HALVINGS = 8  # of the main channel into straight pieces; branches have fewer
+CHANNEL_WIDTH = 1.9  # width of the main channel, in units
+LEAN_SIGMA = 0.08  # sigma of the horizontal offset of a bolt's top from its target, frame heights
+HALVINGS = 8  # subdivision levels of the main channel; branches have fewer
 DISPLACEMENT = 0.085  # sigma of the first midpoint, relative to the length
-DISPLACEMENT_DECAY = 0.575  # factor on it for each halving
-BRANCH_COUNTS = ((6, 11), (1, 4), (0, 3))  # range of their number in each generation
+DISPLACEMENT_DECAY = 0.575  # factor on that sigma at each level
+BRANCH_COUNTS = ((6, 11), (1, 4), (0, 3))  # range of the number of branches, per generation
 BRANCH_BRIGHTNESS = (0.22, 0.6)  # range, relative to the parent channel
-CORONA_GAIN = 0.8  # of the narrow glow around a channel
+CORONA_GAIN = 0.8  # brightness of the narrow glow around a channel
 CORONA_SIGMA = 2.4  # units
-HALO_GAIN = 3.5  # of the wide glow
+HALO_GAIN = 3.5  # brightness of the wide glow
 
 FLASH_DECAYS = ((0.6, 0.1), (0.4, 0.5))
-"""Weight of each, and the seconds in which it falls to a third."""
-BOLT_FADE_SECONDS = (0.35, 0.7)  # ages between which a bolt vanishes
-BRANCH_REACH = 0.12  # frame heights to either side
-MIN_TARGET_ROW = 0.62  # frame heights
+"""The flash is a sum of exponential decays, each given as (weight, time constant in seconds)."""
+BOLT_FADE_SECONDS = (0.35, 0.7)  # a bolt fades out between these ages
+BRANCH_REACH = 0.12  # half width of the open sky that a bolt needs, in frame heights
+MIN_TARGET_ROW = 0.62  # a bolt reaches at least down to this row, in frame heights
 
 
 def draw_bolt(scene: Scene, target: complex, visible: np.ndarray, size: float) -> np.ndarray:
-    """Return the light of a bolt from above the frame to its target, ``[H, W]``. Its wide halo also shines over what hides it.
+    """Return the light of a bolt from above the frame to its target, ``[H, W]``. Its wide halo ignores occlusion.
 
     Args:
-        visible: where it can be seen, in [0, 1].
+        visible: the matte in which the bolt is not occluded, in [0, 1].
         size: factor on its width and on the length of its branches.
     """
     height = scene.size[0]
@@ -74,7 +74,7 @@ def _bolt_shape(seed: int, strike: int, size: float) -> tuple[float, np.ndarray,
 def _grow_channels(
     start: complex, end: complex, light: float, size: float, rng: np.random.Generator, depth: int
 ) -> list[tuple[float, np.ndarray]]:
-    """Return the light and the points of a jagged line and of all its branches."""
+    """Return the brightness and the points of a jagged line and, recursively, of all its branches."""
     points = np.array([start, end])
     vector = end - start
     for halving in range(HALVINGS - depth - bool(depth)):
@@ -95,13 +95,13 @@ def _grow_channels(
 def flash_brightness(age: float) -> float:
     """Return how bright the flash is, ``age`` seconds after its onset.
 
-    The flash only falls. Onsets come up to three times a second, and more flashes than that can cause seizures.
+    The flash decays without flickering. Onsets come up to three times a second, and more flashes than that can cause seizures.
     """
     return sum(weight * float(np.exp(-age / seconds)) for weight, seconds in FLASH_DECAYS)
 
 
 def choose_bolt_column(scene: Scene, rng: np.random.Generator) -> float:
-    """Choose a column in which the view was open at the last onset. The column then moves with the scene."""
+    """Choose a column that had open sky at the last onset. The column then moves with the scene."""
     height, width = scene.size
     moved = scene.moment.camera_since_onset[0]
     jitter = rng.uniform(0.2, 0.8, CANDIDATE_COLUMNS)

@@ -1,6 +1,6 @@
 """The sky of a thunderstorm: three banks of black clouds over a bright horizon. Lightning lights them from behind.
 
-The sky is computed as one brightness on a small grid, which a table turns into colour. A *unit* is a pixel of a frame that is
+The sky is computed in greyscale on a small grid, and coloured by a lookup table. A *unit* is a pixel of a frame that is
 540 pixels high.
 """
 
@@ -14,11 +14,11 @@ from soundini.kit.exposure import color_ramp
 
 SPACING = 3  # units between the points of that grid
 CLOUD_BANKS = ((0.2, 0.55, 0.25, 1.0), (0.42, 0.9, 0.15, 0.6), (0.74, 1.4, 0.085, 0.3))
-"""From far to near: the height of the base as a fraction of the sky, the size of the billows, brightness and translucency."""
-MIN_SKY_HEIGHT = 0.3  # frame heights over which the banks spread at least
+"""One tuple per bank, from far to near: height of its base as a fraction of the sky, billow size, brightness, translucency."""
+MIN_SKY_HEIGHT = 0.3  # minimum height over which the banks are spread, in frame heights
 BILLOW_SCALE = 1.5  # units for each pixel of the billows' texture
 DRIFT_SPEED = 14.0  # units a second
-LINING_DEPTH = 0.2  # fraction of the sky to which light comes around the edge of a bank
+LINING_DEPTH = 0.2  # width of the bright lining along a bank's edge, as a fraction of the sky
 COLOR_BY_BRIGHTNESS = {
     0.0: (0.01, 0.015, 0.03),
     0.15: (0.09, 0.125, 0.18),
@@ -32,14 +32,14 @@ _COLORS = color_ramp([*COLOR_BY_BRIGHTNESS], [*COLOR_BY_BRIGHTNESS.values()])[No
 def storm_sky(
     scene: Scene, count: int, skyline: float, sun: float
 ) -> tuple[np.ndarray, np.ndarray]:
-    """Draw the sky in the frame's highest ``count`` rows.
+    """Render the sky for the top ``count`` rows of the frame.
 
     Args:
         skyline: row at which the open sky ends.
         sun: column at which the horizon is brightest.
 
     Returns:
-        Their colours, ``[count, W, 3]``, and how much of a flash shines through, a smaller field of the same rows.
+        The sky's colours, ``[count, W, 3]``, and its translucency to a flash, at a lower resolution.
     """
     height, width = scene.size
     unit = scene.unit

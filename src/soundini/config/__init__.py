@@ -1,1 +1,1 @@
-"""Every setting, declared once, with the presets and the migration of what users have stored."""
+"""The settings of an edit, their presets, and the migration of records that earlier releases stored."""

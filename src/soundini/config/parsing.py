@@ -1,7 +1,7 @@
 """Parse settings that are written as text: times, curves, kinds of sound, frequencies and amounts of memory.
 
-Every parser raises a ``ValueError`` with one sentence if it cannot read the text. The *envelope* is the setting that says
-what the strength of an effect follows.
+Every parser raises a one-sentence ``ValueError`` on invalid text. The setting ``sound.envelope`` chooses what drives the strength
+of an effect: a property of the sound, a curve, or their product.
 """
 
 import json
@@ -34,19 +34,19 @@ _BYTE_PREFIXES = ("", "k", "m", "g", "t")
 
 
 @dataclass(frozen=True)
-class SaidSound:
-    """The user's description of the sound from a given time on.
+class DescribedSound:
+    """One segment of ``sound.heard_as``, the user's description of the sound.
 
     Args:
-        begin: seconds into the sound, 0 or more.
-        shares: share of each word. The shares add up to 1.
+        begin: start of the segment in seconds into the sound, 0 or more.
+        shares: weight of each word, such as ``rain``. The weights sum to 1.
     """
 
     begin: float
     shares: Mapping[str, float]
 
 
-def parse_heard_as(text: str) -> tuple[SaidSound, ...]:
+def parse_heard_as(text: str) -> tuple[DescribedSound, ...]:
     """Parse ``rain``, ``rain=0.7,wind=0.3`` or ``0s:fire,4.2s:rain``.
 
     Any word is accepted. Words without a share have equal shares. A part of a timeline can be a mixture:
@@ -57,7 +57,7 @@ def parse_heard_as(text: str) -> tuple[SaidSound, ...]:
     """
     items = [item.strip() for item in text.split(",")]
     if not any(map(_split_time, items)):
-        return (SaidSound(0.0, _parse_mixture(items)),)
+        return (DescribedSound(0.0, _parse_mixture(items)),)
     parts: list[tuple[float, list[str]]] = []
     for item in items:
         if timed := _split_time(item):
@@ -71,7 +71,7 @@ def parse_heard_as(text: str) -> tuple[SaidSound, ...]:
             raise ValueError(
                 Message("{item!r} has no time; write it as 0s:fire,4.2s:rain", {"item": item})
             )
-    return tuple(SaidSound(begin, _parse_mixture(words)) for begin, words in parts)
+    return tuple(DescribedSound(begin, _parse_mixture(words)) for begin, words in parts)
 
 
 def _parse_mixture(items: list[str]) -> dict[str, float]:
@@ -92,7 +92,7 @@ def _parse_mixture(items: list[str]) -> dict[str, float]:
 
 
 def parse_points(text: str) -> tuple[tuple[float, float], ...]:
-    """Parse the points of a curve, such as ``0.5s:0,1s:0.6,1.5s:0``. Times must rise, and values are from -1 to 1."""
+    """Parse the points of a curve, such as ``0.5s:0,1s:0.6,1.5s:0``. Times must increase, and values are from -1 to 1."""
     points: list[tuple[float, float]] = []
     for item in filter(None, (item.strip() for item in text.split(","))):
         time, amount = _split_time(item) or (0.0, "")
@@ -133,7 +133,7 @@ def parse_moment(text: str) -> Fraction | int:
     """Parse a time to seconds, or the number of a frame to an int.
 
     Times are written as 2.0s, 1:10 or 0.75, and frames as 48. Some programs save frame 48 as 48.0, so a number without a unit is
-    only a time if it is not whole.
+    a time only if it has a fractional part.
     """
     seconds = parse_seconds(text)
     if seconds is not None:
@@ -203,10 +203,10 @@ def parse_envelope(text: str) -> tuple[Followed, tuple[tuple[float, float], ...]
 
 
 def with_points(envelope: str, find: Callable[[str], Path] = Path) -> str:
-    """Replace the file in a value of ``sound.envelope``, such as ``fade.csv`` or ``loudness*fade.csv``, by its curve.
+    """Replace a file name in a value of ``sound.envelope``, such as ``loudness*fade.csv``, with the points of the file's curve.
 
     Args:
-        find: returns the path of the file.
+        find: resolves the file name to a path.
 
     Raises:
         ConfigError: the file cannot be read.
@@ -223,7 +223,7 @@ def with_points(envelope: str, find: Callable[[str], Path] = Path) -> str:
 
 
 def with_curve(assignment: str, find: Callable[[str], Path] = Path) -> str:
-    """Replace the file in the assignment ``sound.envelope=fade.csv`` by its curve. Other assignments stay as they are."""
+    """Apply :func:`with_points` to an assignment such as ``sound.envelope=fade.csv``. Other assignments stay unchanged."""
     name, equals, value = assignment.partition("=")
     if name.strip() != "sound.envelope":
         return assignment

@@ -17,15 +17,14 @@ from soundini.base.settings_files import parse_number, parse_seconds
 from soundini.config.parsing import parse_moment, parse_time
 from soundini.errors import Message
 
-DETECTED = "auto"
-"""The value of ``sound.times`` that takes the onsets which are heard."""
+DETECTED = "auto"  # value of ``sound.times`` that selects the onsets detected in the sound
 AT_TIMES = "times"
 """The value of ``sound.at`` that plays the sound at each of ``sound.times``."""
 _NO_TIMES = "none"
 SAME_TIME = 0.0006
-"""Seconds within which two times are equal. A frame's start is missed by so much when it is written in milliseconds."""
+"""Tolerance in seconds for comparing times. It covers the rounding error of a frame's start that is written in milliseconds."""
 _SUBTITLE_TIME = re.compile(r"(\d:\d\d:\d\d),(\d{3})(?=\s*(?:[,;\u2013-]|$))")
-"""A time as subtitle files write it, whose comma is decimal: 00:00:01,500."""
+"""A time in subtitle format, with a decimal comma: 00:00:01,500."""
 
 
 @dataclass(frozen=True)
@@ -33,7 +32,8 @@ class Point:
     """A point in fractions of the frame's width and height, from its upper left corner.
 
     Args:
-        moment: the frame (``int``) or the second (``Fraction``) in which the point lies; None for the start of each shot.
+        moment: the frame number (``int``) or time in seconds (``Fraction``) at which the point applies; None for the start of
+            each shot.
     """
 
     x: float
@@ -41,10 +41,10 @@ class Point:
     moment: Fraction | int | None = None
 
     def frame_in(self, frames: range, edges: Sequence[float | Fraction]) -> int:
-        """Return the index of the frame that shows the moment. It is -1 before the frames, and their number after them.
+        """Return the index of the frame that contains ``moment``: -1 before ``frames``, and ``len(frames)`` after them.
 
         Args:
-            edges: the second at which each frame begins, and then the end of the last.
+            edges: the start time of each frame, followed by the end time of the last, in seconds.
         """
         if isinstance(self.moment, Fraction):
             return bisect_right(edges, float(self.moment) + SAME_TIME) - 1
@@ -72,7 +72,7 @@ def _parse_point(text: str) -> Point:
 
 
 def parse_times(text: str) -> tuple[float, ...] | None:
-    """Parse ``1.5,3s,1:10`` to rising seconds. ``auto`` gives None, and ``none`` or an empty text no times."""
+    """Parse ``1.5,3s,1:10`` to sorted seconds. ``auto`` gives None, and ``none`` or an empty text no times."""
     word = _SUBTITLE_TIME.sub(r"\1.\2", text).strip().lower()
     if word == DETECTED:
         return None
@@ -86,20 +86,20 @@ def parse_times(text: str) -> tuple[float, ...] | None:
 
 
 def doubtful_comma(times: str) -> str | None:
-    """Return two neighbours in a list of times that look like one with a decimal comma: ``0:01,3``, ``1,5s`` or ``1,05``."""
+    """Find two adjacent items in a list of times that may be one time with a decimal comma: ``0:01,3``, ``1,5s`` or ``1,05``."""
     if "." in times or _SUBTITLE_TIME.search(times):
         return None
-    for whole, fraction in pairwise(times.split(",")):
-        joined = f"{whole},{fraction}".strip()
+    for integer, fraction in pairwise(times.split(",")):
+        joined = f"{integer},{fraction}".strip()
         is_suspicious = ", " in times or re.match(r"0\d", fraction)
-        is_time = whole[-1:].isdigit() and parse_seconds(joined) is not None
+        is_time = integer[-1:].isdigit() and parse_seconds(joined) is not None
         if is_time or (is_suspicious and re.fullmatch(r"\d+,\d+", joined)):
             return joined
     return None
 
 
 def parse_during(text: str) -> tuple[tuple[float, float], ...]:
-    """Parse ``0s-3s,1:10-1:20,90-`` to rising spans of seconds. Those that overlap are joined, and an open end is infinite."""
+    """Parse ``0s-3s,1:10-1:20,90-`` to sorted spans of seconds. Overlapping spans are merged, and an open end is infinite."""
     text = _SUBTITLE_TIME.sub(r"\1.\2", text)
     spans: list[tuple[float, float]] = []
     for begin, end in sorted(map(_parse_span, filter(str.strip, re.split("[,;]", text)))):

@@ -23,7 +23,7 @@ from soundini.config.section import (
 from soundini.errors import ConfigError
 
 PIPELINE = "pipeline"
-"""The preset of the paper's method with our added heuristics, the aids. A plain edit gets it."""
+"""The preset of the paper's method plus our own heuristics, the *aids*. It is the default for an edit that samples frames."""
 PAPER = "paper"
 """The preset of the paper's method without the aids."""
 _FAST_PACKS = ("embedded", "materials", "debug")
@@ -47,7 +47,7 @@ def load_preset(name: str) -> Recipe:
 
 
 def recipe_from(settings: Any) -> Recipe:
-    """Make a recipe from nested settings, over those of the preset that they name."""
+    """Build a recipe from nested settings. They override the preset that their key ``preset`` names."""
     if not isinstance(settings, Mapping):
         return settings_from(settings, Recipe)  # raises an error that says what is wrong
     name, names = settings.get("preset", "fast"), preset_names()
@@ -64,7 +64,7 @@ def override[SettingsT: BaseModel](recipe: SettingsT, assignments: Iterable[str]
 
 
 def parse_assignments(assignments: Iterable[str]) -> dict[str, Any]:
-    """Return the values of ``section.name=value`` assignments, which are JSON or text."""
+    """Parse ``section.name=value`` assignments to a dict. A value is read as JSON, with plain text as the fallback."""
     values: dict[str, Any] = {}
     for assignment in assignments:
         key, equals, text = assignment.partition("=")
@@ -79,14 +79,14 @@ def parse_assignments(assignments: Iterable[str]) -> dict[str, Any]:
 
 
 def preset_of(models: str | None) -> str:
-    """Return the preset that a pack of models takes if the user names none."""
+    """Return the default preset for a pack of models."""
     if models is None or models in _FAST_PACKS:
         return "fast"
     return models if models in preset_names() and models != "paper-small" else PIPELINE
 
 
 def _preset_settings(name: str) -> dict[str, Any]:
-    """Read the settings of a preset, over those of the preset that its key ``base`` names."""
+    """Read a preset's file, and merge it over the parent preset that its key ``base`` names."""
     settings = json.loads((_FOLDER / f"{name}.json").read_text("utf-8"))
     base = settings.pop("base", None)
     return settings if base is None else merge_settings(_preset_settings(base), settings)

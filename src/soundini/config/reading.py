@@ -1,6 +1,6 @@
-"""Tell whether an edit reads a setting, so that one which would have no effect can be refused or dropped.
+"""Tell whether an edit uses a setting, so that a setting without effect can be rejected or dropped.
 
-An edit samples frames by diffusion, samples only the texture of a material, or samples nothing because it draws or paints.
+An edit either samples frames by diffusion, samples only the texture of a material, or samples nothing, as a drawn effect does.
 """
 
 from soundini.config.recipe import BASELINE_OF_SECTION, BASELINES, Recipe, is_tuning
@@ -10,12 +10,12 @@ _TEXTURE_SETTINGS = (
     *("guidance.lambda_sound", "guidance.lambda_directional", "guidance.lambda_range"),
     *("guidance.min_change", "guidance.augment.", "region.size", "window.frames", "window.stride"),
 )
-"""The settings, or their prefixes, that the sampling of a new material's texture reads."""
+"""Names or prefixes of the settings that are used when a material's texture is sampled."""
 _TEMPORAL_SETTINGS = (
     *("sampling.noise", "guidance.lambda_directional", "guidance.min_change"),
     *("guidance.lambda_flow", "guidance.smooth", "guidance.flow_on"),
 )
-"""Settings that tie frames together, which the baselines do not."""
+"""Settings for consistency between frames, which the baselines ignore."""
 _DENOISING_SETTINGS = (
     *("sampling.method", "sampling.steps", "sampling.start", "sampling.coarse", "sampling.eta"),
     *("sampling.class_label", "sampling.cfg_scale", "guidance.gradient", "guidance.limit"),
@@ -24,11 +24,11 @@ _DENOISING_SETTINGS = (
 
 
 def is_read(name: str, recipe: Recipe, *, samples_frames: bool, samples_textures: bool) -> bool:
-    """Return whether a setting, by its dotted name, has an effect on a sound that is edited with some recipe."""
+    """Return whether the setting with the dotted name ``name`` has any effect on an edit with this recipe."""
     if baseline := BASELINE_OF_SECTION.get(name.partition(".")[0]):
         return samples_frames and recipe.method == baseline
     guidance = recipe.guidance
-    if name == "guidance.lambda_text":  # with 0, every way ignores the text
+    if name == "guidance.lambda_text":  # 0 turns the text off in every kind of edit
         is_guiding = bool(guidance.text) and (samples_frames or samples_textures)
         return is_guiding or not guidance.lambda_text
     if name == "guidance.lambda_sound" and guidance.words:

@@ -115,7 +115,7 @@ class GuidanceConfig(Section):
 
     @property
     def words(self) -> str:
-        """``text``, or nothing if its weight is 0."""
+        """The text that guides sampling: ``text``, or an empty string if its weight is 0."""
         return self.text if self.lambda_text else ""
 
     @property
@@ -355,11 +355,11 @@ class Recipe(Section):
 
     @property
     def samples_frames(self) -> bool:
-        """Whether it names the paper's method or a baseline, and so neither draws nor paints a material."""
+        """Whether ``method`` is the paper's method or a baseline, both of which sample the frames."""
         return self.method not in ("auto", "drawn")
 
     def implied_by(self, values: Mapping[str, Any]) -> dict[str, Any]:
-        """Note that a feather was given, and let a given stride count instead of the rate."""
+        """Return the implied changes: a given feather sets ``region.explicit_feather``, and a given stride turns off the rate."""
         implied: dict[str, Any] = {}
         if "region.feather" in values:
             implied["region.explicit_feather"] = True
@@ -376,5 +376,5 @@ def is_of_sampling(name: str) -> bool:
 
 
 def is_tuning(name: str) -> bool:
-    """Return whether a setting says how to sample, rather than what to show."""
+    """Return whether a setting tunes the sampler. That is every setting of sampling except ``guidance.text``."""
     return is_of_sampling(name) and name != "guidance.text"

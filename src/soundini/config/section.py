@@ -29,7 +29,7 @@ class Section(BaseModel):
     @field_validator("*", mode="before")
     @classmethod
     def _read_text(cls, value: Any, info: ValidationInfo) -> Any:
-        """Read numbers, choices, true and false as people write them."""
+        """Convert a value given as text to the field's type: a number, one of its choices, or a boolean."""
         if not isinstance(value, str):
             return value
         kind = cls.model_fields[info.field_name or ""].annotation
@@ -59,7 +59,7 @@ class Section(BaseModel):
         return with_values(self, {name.replace("__", "."): v for name, v in values.items()})
 
     def implied_by(self, values: Mapping[str, Any]) -> dict[str, Any]:
-        """Return the settings that change along with some new values, which are given by their dotted names."""
+        """Return the further settings that must change when ``values`` are set. Both use dotted names."""
         return {}
 
 
@@ -73,7 +73,7 @@ def _choices(kind: Any) -> tuple[Any, ...]:
 def settings_from[SettingsT: BaseModel](
     settings: Mapping[str, Any], model: type[SettingsT]
 ) -> SettingsT:
-    """Make settings from nested values and defaults."""
+    """Validate nested settings as an instance of ``model``, with defaults for missing values."""
     _refuse_unknown(settings, model, "", setting_names(model))
     try:
         return model.model_validate(settings)
@@ -129,7 +129,7 @@ def nest(path: list[str], value: Any) -> dict[str, Any]:
 
 
 def merge_settings(base: Mapping[str, Any], settings: Mapping[str, Any]) -> dict[str, Any]:
-    """Merge nested settings into those of a base."""
+    """Return a deep merge of two nested dicts of settings, in which ``settings`` overrides ``base``."""
     merged = dict(base)
     for name, value in settings.items():
         both = isinstance(value, Mapping) and isinstance(merged.get(name), Mapping)
@@ -184,7 +184,7 @@ def _describe_errors(error: ValidationError) -> Message:
 
 
 def wrong(item: Mapping[str, Any]) -> Message:
-    """Say what is wrong in one item of pydantic's ``errors()``."""
+    """Convert one item of pydantic's ``errors()`` to a translatable message."""
     context = item.get("ctx", {})
     kind = item["type"]
     if kind == "value_error":

@@ -1,4 +1,4 @@
-"""The dotted name of the setting behind each option of ``soundini edit`` and each key of a batch.
+"""Map each option of ``soundini edit``, and each key of a batch, to the dotted name of its setting.
 
 ``MASK_OPTIONS`` has the options that shape the region, and ``EDIT_OPTIONS`` all others.
 """

@@ -146,5 +146,5 @@ class SoundConfig(Section):
 
     @property
     def part(self) -> tuple[Fraction, Fraction | None]:
-        """The used part of the recording, in seconds. None is its end."""
+        """Start and end in seconds of the part of the recording that is used. An end of None means the end of the recording."""
         return parse_time(self.begin or "0"), parse_time(self.end) if self.end else None

@@ -1,1 +1,1 @@
-"""Open what earlier releases stored. Nothing outside this package knows them; docs/api.md lists their formats."""
+"""Migrate records that earlier releases stored. Only this package knows the old formats, which docs/api.md lists."""

@@ -1,7 +1,7 @@
-"""Migrate the record that lies beside an edited video, and the record of a job.
+"""Migrate the JSON record that is saved next to an edited video, and the record of a job.
 
-A *job* is an edit that can resume. It stores its sampled frames in *windows*, and keeps them only if today's sampler would go
-on from them. An edit's *way* is a drawn effect, a material, or the paper's method.
+A *job* is a resumable edit. It stores its sampled frames in *windows* of consecutive frames, and keeps them only if the current
+sampler can continue from them. A sound's *way* is how it was rendered: ``effect``, ``material`` or ``paper``.
 """
 
 from contextlib import suppress
@@ -16,18 +16,18 @@ from soundini.config.recipe import Recipe
 _FIRST_TO_SKIP_SILENCE = (0, 38)
 """The first release that skips the opening silence of a recording."""
 _FIRST_TO_KEEP_WINDOWS = (0, 33)
-"""The release from which a job of the pipeline stores all that its finished windows depend on."""
+"""The first release whose jobs of the preset ``pipeline`` store everything that is needed to reuse their finished windows."""
 _DELETED_WEIGHTS = ("unet/", "joint/", "condition.safetensors")
 """Prefixes of the names of the embedded weights that are no longer shipped."""
 _EMBEDDED_TOWER = (
     "joint/image_tower.safetensors",
     "eca4f95f549973d697d7533ba81ca1002adfd008383631edb710d939a574dfa8",
 )
-"""The name and the hash of the image encoder that a pack without one used to borrow."""
+"""File name and hash of the embedded image encoder, which was the fallback for model packs without their own."""
 
 
 def migrate_edit(record: Raw, dropped: list[str]) -> Raw:
-    """Migrate the recipe of each sound, record its way, and forget the hashes of weights that are no longer shipped."""
+    """Migrate the recipe of each sound, record its way, and remove the hashes of weights that are no longer shipped."""
     request = record.get("request")
     if not isinstance(request, dict):
         return record
@@ -46,7 +46,7 @@ def migrate_edit(record: Raw, dropped: list[str]) -> Raw:
 
 
 def migrate_job(record: Raw, dropped: list[str]) -> Raw:
-    """Migrate a job like an edit. A job that cannot keep its windows also forgets their weights and versions."""
+    """Migrate a job like an edit. If its windows cannot be reused, also clear its weight hashes and versions, so it restarts."""
     job = migrate_edit(record, dropped)
     job = job | {"dropped": [*dict.fromkeys((*record.get("dropped", ()), *dropped))]}
     if _keeps_windows(record):
@@ -56,12 +56,12 @@ def migrate_job(record: Raw, dropped: list[str]) -> Raw:
 
 
 def as_meant_then(recipe: Recipe, begun: Recipe, versions: dict[str, str]) -> Recipe:
-    """Return the recipe of a batch's row as the release that began its job read it.
+    """Interpret the recipe of a batch's row as the release that started its job did.
 
     Up to format 4, giving ``window.stride`` did not set ``window.rate`` to 0.
 
     Args:
-        begun: the recipe that the job has stored, and ``versions`` its versions.
+        begun: the recipe stored in the job. ``versions`` are the package versions stored there.
     """
     if recipe.window.rate or _release_in(versions, LAST_OF_FORMAT_4) > LAST_OF_FORMAT_4:
         return recipe
@@ -69,20 +69,20 @@ def as_meant_then(recipe: Recipe, begun: Recipe, versions: dict[str, str]) -> Re
 
 
 def played_silence(versions: dict[str, str]) -> bool:
-    """Return whether the release that began a job played the silence with which a recording opens."""
+    """Return whether a job was started by a release that did not yet skip the leading silence of a recording."""
     return _release_in(versions, _FIRST_TO_SKIP_SILENCE) < _FIRST_TO_SKIP_SILENCE
 
 
 def _keeps_windows(job: Raw) -> bool:
     recipes = _recipes_of(job)
     samplers, first = {stored.sampler for stored in recipes}, recipes[0]
-    if samplers & {"paper", "retired"} or first.is_moved or _borrowed_joint_space(job):
+    if samplers & {"paper", "retired"} or first.is_moved or _used_embedded_encoders(job):
         return False
     return first.release >= (_FIRST_TO_KEEP_WINDOWS if "pipeline" in samplers else LAST_OF_FORMAT_4)
 
 
-def _borrowed_joint_space(job: Raw) -> bool:
-    """Return whether a user's pack used the embedded encoders for lack of its own. Such a pack now gets CLIP."""
+def _used_embedded_encoders(job: Raw) -> bool:
+    """Return whether a user's model pack fell back to the embedded encoders. The fallback is now CLIP."""
     models = job["request"].get("models", EMBEDDED)
     has_embedded = models != EMBEDDED and _EMBEDDED_TOWER in job["weights"].items()
     return has_embedded and not Path(models, "joint").is_dir()

@@ -1,7 +1,7 @@
-"""Migrate the records that hold the name of a preset and changes to it, rather than a whole recipe.
+"""Migrate the records that store a preset's name and overrides, rather than a full set of settings.
 
-These are a *row* of a batch; a *ticket*, the server's record of a job with the *form* that was sent for it; a *draft*, the
-form that the web app keeps while the user edits; and the ``pack.json`` of a pack of models.
+These are a *row* of a batch file; a *ticket*, the server's record of a job, including the submitted *form*; a *draft*, the unsent
+form that the web app saves; and the ``pack.json`` of a model pack. Functions append each removed setting to ``dropped``.
 """
 
 import json
@@ -20,10 +20,9 @@ from soundini.config.migration.recipes import (
 )
 from soundini.config.presets import PIPELINE, parse_assignments
 
-_NOISE_PRESET = "noise"
-"""The preset with which the embedded U-Net imitated the drawn effects."""
+_NOISE_PRESET = "noise"  # a removed preset, in which the embedded U-Net imitated drawn effects
 _MAX_FORMER_STRENGTH = 0.05
-"""A row's ``strength`` up to this value meant the step size of guidance. As today's noise level, it would edit nothing."""
+"""Maximum ``strength`` that is read in its old meaning, the step size of guidance. As a noise level, it would edit nothing."""
 
 
 def migrate_row(row: Raw, dropped: list[str]) -> Raw:
@@ -42,7 +41,7 @@ def migrate_row(row: Raw, dropped: list[str]) -> Raw:
 
 
 def migrate_ticket(ticket: Raw, dropped: list[str], models: str) -> Raw:
-    """Migrate the form of each sound. An unfinished job of the retired sampler of keyframes goes to the pipeline."""
+    """Migrate the form of each sound. An unfinished job of the removed keyframe sampler switches to the preset ``pipeline``."""
     form = ticket["form"] | {"preset": ticket["form"].get("preset") or "fast"}
     if ticket.get("format") != 4:
         form = _without_method(form, dropped)
@@ -51,8 +50,8 @@ def migrate_ticket(ticket: Raw, dropped: list[str], models: str) -> Raw:
                 dropped.append("method")
             form |= {"method": "auto"}
     rows = [form, *form.get("also", ())]
-    sampler, asked = _sampler_of(rows, form["preset"], models)
-    form, *also = (_migrate_sound(row, dropped, sampler, asked) for row in rows)
+    sampler, requested = _sampler_of(rows, form["preset"], models)
+    form, *also = (_migrate_sound(row, dropped, sampler, requested) for row in rows)
     form |= {"also": also} if also else {}
     if _has_keyframes(rows, form["preset"]) and ticket.get("state") != "done":
         dropped.append("keyframes")
@@ -65,7 +64,7 @@ def migrate_draft(draft: Raw, dropped: list[str], models: str) -> Raw:
     """Migrate a draft's settings like those of a form, and remove its field ``diffusion``."""
     fields = draft | {"settings": draft.get("settings", "").splitlines()}
     if draft.get("format") != 4:
-        fields = _in_todays_fields(fields, dropped)
+        fields = _convert_old_fields(fields, dropped)
     rows = [fields, *fields.get("others", ())]
     is_pipeline = fields.pop("diffusion", "") == PIPELINE and any(x.get("generate") for x in rows)
     preset = PIPELINE if is_pipeline else fields.get("preset", "fast")
@@ -92,58 +91,58 @@ def migrate_pack(pack: Raw, dropped: list[str]) -> Raw:
 
 
 def _migrate_pack_preset(preset: str, changes: Raw, dropped: list[str]) -> Raw:
-    """Remove the values with which a drawing was finished, and the loss weights that were meant for a retired sampler.
+    """Remove the settings of the former diffusion step over drawn effects, and the loss weights of a retired sampler.
 
-    A preset was meant for such a sampler if it has a retired setting.
+    A preset is assumed to be for a retired sampler if it contains a retired setting.
     """
     if changes.get("window.fade") in DRAWING_FINISH_VALUES["window.fade"]:
         changes = {n: v for n, v in changes.items() if v not in DRAWING_FINISH_VALUES.get(n, ())}
     kept = without_retired(changes, dropped)
     if kept == changes or preset not in ("fast", "quality"):
         return kept
-    return _with_effect(kept, dropped, "retired", {})
+    return _keep_effective(kept, dropped, "retired", {})
 
 
 def _sampler_of(rows: Sequence[Raw], preset: str, models: str) -> tuple[Sampler | None, Raw]:
-    """Return which sampler read the settings of a form, or None if the models decide; and the form's method and text."""
+    """Return the sampler that a form was written for, or None if that depends on the models, and the form's method and text."""
     method = rows[0].get("method", "auto")
     if method == "auto":
         method = _parse_lines(rows[0].get("settings", ())).get("method", method)
-    asked = {"method": method, "guidance.text": rows[0].get("description") or ""}
+    requested = {"method": method, "guidance.text": rows[0].get("description") or ""}
     described = [row.get("material") for row in rows if row.get("description") is not None]
     if preset == PIPELINE:
-        return "pipeline", asked
+        return "pipeline", requested
     if any(row.get("generate") for row in rows) or preset == SMALL_PACK:
-        return "retired", asked
+        return "retired", requested
     if described:
-        return "ready" if {*described} == {"ready"} else "material", asked
+        return "ready" if {*described} == {"ready"} else "material", requested
     if preset.startswith("paper") or not models:
-        return None, asked
+        return None, requested
     is_drawn = method == "drawn" or (method == "auto" and models == EMBEDDED)
-    return "effect" if is_drawn else "retired", asked
+    return "effect" if is_drawn else "retired", requested
 
 
 def _has_keyframes(rows: Sequence[Raw], preset: str) -> bool:
     return preset != PIPELINE and any(row.get("generate") for row in rows)
 
 
-def _migrate_sound(row: Raw, dropped: list[str], sampler: Sampler | None, asked: Raw) -> Raw:
-    """Migrate one sound of a form or a draft. Unlike a row of a batch, it is known to be from an earlier release."""
+def _migrate_sound(row: Raw, dropped: list[str], sampler: Sampler | None, requested: Raw) -> Raw:
+    """Migrate one sound of a form or a draft. Unlike a batch's row, it is known to be old, so unused settings are dropped too."""
     row = migrate_row(row, dropped)
     if sampler is None or "settings" not in row:
         return row
     given = _parse_lines(row["settings"])
     read = as_pipeline_read_them(given) if sampler == "pipeline" else given
-    kept = _with_effect(read, dropped, sampler, asked)
+    kept = _keep_effective(read, dropped, sampler, requested)
     replaced = {name: value for name, value in kept.items() if value != given[name]}
     dropped += replaced.keys()
     lines = [x for x in row["settings"] if all(kept.get(n) == given[n] for n in _parse_lines([x]))]
     return row | {"settings": [*lines, *_as_lines(replaced)]}
 
 
-def _with_effect(values: Raw, dropped: list[str], sampler: Sampler, asked: Raw) -> Raw:
-    """Return the settings that still have an effect, and drop the others."""
-    kept = {n: v for n, v in values.items() if still_has_effect(n, asked | values, sampler)}
+def _keep_effective(values: Raw, dropped: list[str], sampler: Sampler, requested: Raw) -> Raw:
+    """Return the settings that still have an effect, and add the names of the others to ``dropped``."""
+    kept = {n: v for n, v in values.items() if still_has_effect(n, requested | values, sampler)}
     dropped += [name for name in values if name not in kept]
     return kept
 
@@ -163,8 +162,8 @@ def _as_lines(values: Raw) -> list[str]:
     return [f"{name}={json.dumps(value)}" for name, value in values.items()]
 
 
-def _in_todays_fields(draft: Raw, dropped: list[str]) -> Raw:
-    """Move what had fields of its own before format 4: the method, a clicked object, and the tick for the whole frame."""
+def _convert_old_fields(draft: Raw, dropped: list[str]) -> Raw:
+    """Convert a draft's fields from before format 4: the method, a clicked object, and the checkbox for the whole frame."""
     fields = {name: value for name, value in draft.items() if name not in ("method", "whole")}
     usual = "auto" if "effectSettings" in draft else "soundini"
     if (method := draft.get("method", usual)) not in (usual, "auto"):
@@ -184,7 +183,7 @@ def _without_method(form: Raw, dropped: list[str]) -> Raw:
 
 
 def _with_object(row: Raw) -> Raw:
-    """Turn a thing that was clicked with the drawing tools into the field ``object``."""
+    """Move an object that was clicked with the mask-drawing tools from ``layers`` to the field ``object``."""
     items: list[Any] = [item for layer in row.get("layers", ()) for item in layer["items"]]
     clicked = next((item for item in items if item.get("tool") == "thing"), None)
     if clicked is None:

@@ -1,7 +1,7 @@
-"""Tables of the values that earlier releases gave to settings, and of the settings that are gone.
+"""Tables of the preset values of earlier releases, and of the settings that were removed.
 
-A stored recipe lists every setting, whether or not the user changed it. A value that is in these tables came from a preset,
-so the migration replaces it by today's. Any other value is the user's, and is kept or reported as dropped.
+A stored recipe lists every setting, whether or not the user changed it. A value in these tables came from a preset, so the
+migration replaces it with the current one. Any other value is the user's, and is kept or reported as dropped.
 """
 
 from collections import defaultdict
@@ -9,10 +9,10 @@ from collections.abc import Mapping
 from typing import Any
 
 type Raw = dict[str, Any]  # JSON that has not been validated
-type Release = tuple[int, ...]  # its major and its minor number
+type Release = tuple[int, ...]  # major and minor version number
 
 LAST_OF_FORMAT_3: Release = (0, 35)
-"""The last release that wrote format 3. An old record that names no release counts as one of this release."""
+"""The last release that wrote format 3. It is also assumed for old records that name no release."""
 LAST_OF_FORMAT_4: Release = (0, 36)
 
 _RETIRED_DEFAULTS: Raw = {
@@ -56,7 +56,7 @@ _RETIRED_DEFAULTS: Raw = {
     "vqgan.step": 0.1,
     "vqgan.init": "previous",
 }
-"""The settings that are gone, with their last defaults."""
+"""The removed settings, with their last defaults."""
 _RETIRED_VALUES = {
     "sampling.method": ("dpmpp_2m",),
     "sampling.noise": ("evolving",),
@@ -117,7 +117,7 @@ _FAST: Raw = _RETIRED_DEFAULTS | {
     "compute.checkpoint": False,
     "compute.offload": False,
 }
-"""The defaults of format 4 for all settings of sampling, and for those others in which presets differ."""
+"""The defaults of format 4 for all sampling settings, and for any other setting that differed between presets."""
 # The next five tables are changes that several presets shared.
 _DDPM: Raw = _FAST | {
     "sampling.method": "ddpm",
@@ -260,7 +260,7 @@ DRAWING_FINISH_VALUES: Raw = {
     "window.overlap": (0,),
     "window.fade": (12,),
 }
-"""The values with which ``fast`` and ``quality`` ran a diffusion step over a drawn effect. Users' packs have copies."""
+"""Values of ``fast`` and ``quality`` when they ran a diffusion step over drawn effects. Users' model packs contain copies."""
 _UNCONDITIONAL_PRIOR_VALUES: Raw = {
     "sampling.steps": (10, 20),
     "sampling.start": (0.95,),
@@ -272,11 +272,11 @@ _UNCONDITIONAL_PRIOR_VALUES: Raw = {
     "guidance.settle": (0,),
     "region.size": (96, 128),
 }
-"""The values of those presets for a prior that was not conditioned on the source."""
+"""Values of ``fast`` and ``quality`` for a diffusion model (prior) that was not conditioned on the source video."""
 _FIRST_PIPELINE_VALUES: Raw = {"guidance.min_change": (0.05,), "effect.figures": ("parsed",)}
 _PIXEL_PRIOR_VALUES: Raw = {"sampling.steps": (50,), "sampling.start": (1,)}
 _LATENT_PRIOR_CHANGES: Raw = {"guidance.strength": 0.1, "guidance.until": 0.27, "region.pad": 0.25}
-"""What a user's prior changed in ``paper-small``, besides the settings that describe it."""
+"""Changes that a user's latent diffusion model made to ``paper-small``, besides the settings that describe the model."""
 _EARLIER_VALUES: dict[tuple[str, Release], Raw] = {
     ("fast", (0, 1)): _UNCONDITIONAL_PRIOR_VALUES | {"sampling.steps": (3, 6, 10, 20)},
     ("fast", (0, 4)): {
@@ -305,13 +305,13 @@ _EARLIER_VALUES: dict[tuple[str, Release], Raw] = {
     ("", (0, 15)): {"effect.look": (2, 3, 4)},
     ("", (0, 25)): {"sound.second_ear": (False, True)},
 }
-"""Further values that a preset had up to some release. ``""`` is every preset, and ``fast`` includes ``quality``."""
+"""Older values, by preset and by the last release that had them. ``""`` is any preset, and ``fast`` includes ``quality``."""
 _FORMER_DEFAULTS: dict[Release, Raw] = {
     (0, 1): {"region.detail": 512, "output.pixel_format": "source"},
     (0, 7): {"output.audio": "guide"},
     (0, 34): {"output.location": True},
 }
-"""Defaults that records held up to some release, although nobody had asked for them. Today's defaults replace them."""
+"""Former defaults, by the last release that had them. The user did not choose them, so the current defaults replace them."""
 
 
 def is_gone(name: str, value: object) -> bool:
@@ -320,12 +320,12 @@ def is_gone(name: str, value: object) -> bool:
 
 
 def is_latent(values: Raw) -> bool:
-    """Return whether settings that were made for a user's prior are those for Stable Diffusion."""
+    """Return whether the settings for a user's diffusion model indicate a latent model, such as Stable Diffusion."""
     return any(values.get(name) == value for name, value in _LATENT_PRIOR_CHANGES.items())
 
 
 def usual_values(preset: str, release: Release, adapted: Raw) -> Mapping[str, list[Any]]:
-    """Return all values that a preset may have given to each setting. It has none for a setting that no preset changed.
+    """Return, by setting, all values that may have come from the preset. The list is empty if no preset changed the setting.
 
     Args:
         adapted: further values by name, which a pack or a prior put into the preset.
@@ -352,7 +352,7 @@ def adapted_values(values: Raw, preset: str, models: str, *, has_prior: bool) ->
     if preset == "pipeline" and values.get("effect.look") == 5:
         return _FIRST_PIPELINE_VALUES
     if preset == "paper-small":
-        return {"window.stride": (6,)}  # of quality
+        return {"window.stride": (6,)}  # from the preset quality
     if models == "materials":
         return {"window.stride": (4,)}  # up to format 3
     if models == "debug":

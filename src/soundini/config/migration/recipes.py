@@ -1,7 +1,7 @@
 """Migrate the *recipe* of one sound, which holds all its settings.
 
-An old recipe does not say what made its frames, so that is inferred from its values and its models. The recipe then gets
-today's preset for the same kind of edit, and keeps those changes of the user that still have an effect.
+An old recipe does not record its sampler, so that is inferred from its values and its models. The recipe then gets the current
+preset for the same kind of edit, plus the user's changes that still have an effect.
 """
 
 from dataclasses import dataclass
@@ -25,8 +25,8 @@ from soundini.config.recipe import GuidanceConfig, Recipe, SamplingConfig, is_tu
 from soundini.config.section import merge_settings, nest
 
 type Sampler = Literal["effect", "ready", "material", "pipeline", "paper", "retired"]
-"""What made a sound's frames: a drawn ``effect``, a ``ready`` material, a sampled ``material``, today's ``pipeline``, an earlier
-loop with the ``paper``'s loss weights, or another ``retired`` sampler, whose loss weights were on another scale."""
+"""How a sound was rendered: as a drawn ``effect``, a ``ready``-made or a sampled ``material``, by the current ``pipeline``, by an
+older sampler with the ``paper``'s loss weights, or by a ``retired`` sampler with loss weights on another scale."""
 
 _FRAME_SAMPLERS = ("pipeline", "paper", "retired")
 _MATERIAL_SAMPLERS = ("ready", "material")
@@ -36,7 +36,7 @@ SMALL_PACK = "paper-small"
 _MATERIAL_PACKS = ("materials", "paper-cpu")
 _LARGE_PACKS = ("paper-256", "paper-512", "paper-512-uncond")
 _ALL_SECTIONS = {"sampling", "guidance", "sound", "region", "window", "compute", "output"}
-"""Sections of every recipe that a program wrote; people only write the settings that they change."""
+"""Sections present in every machine-written recipe. A user's own file has only the settings that they changed."""
 _QUALITY_MARKS = {
     "effect.exposures": 3,
     "effect.figures": "followed",
@@ -48,7 +48,7 @@ _REPLACED = {
     "effect.look": (7, {"sampling.aids": False}),
     "window.chained": (True, {"method": "soundini"}),
 }
-"""A value of a retired setting, and the settings that mean the same today."""
+"""For a retired setting: one of its old values, and the current settings that are equivalent to that value."""
 _IGNORED_BY_PIPELINE = (
     *("sampling.method", "sampling.eta", "sampling.class_label", "sampling.cfg_scale"),
     "guidance.gradient",
@@ -58,7 +58,7 @@ _SAME_IN_ALL_SAMPLERS = (
     *("sampling.steps", "sampling.start", "sampling.coarse", "guidance.gradient"),
     *("guidance.augment.", "region.size", "window.frames"),
 )
-"""The settings of sampling that mean in the pipeline what they meant in the retired samplers."""
+"""Sampling settings that have the same meaning in the current pipeline as in the retired samplers."""
 _SAME_WITH_OWN_PRIOR = ("sampling.method", "sampling.eta", "sampling.cfg_scale")
 # Today's changes to a preset for Stable Diffusion, for the paper's large packs, and for the pack ``debug``.
 _FOR_LATENTS = {"guidance.smooth": 0, "guidance.flow_on": "predicted", "guidance.limit": 0.1}
@@ -71,11 +71,11 @@ class StoredRecipe:
     """The settings of a sound as a release up to format 4 wrote them.
 
     Args:
-        models: the pack of models of its edit; empty if that is not known.
+        models: the name of the edit's model pack; empty if unknown.
         has_prior: whether the user gave a diffusion model of their own.
-        is_moved: whether its edit moves to the pack ``paper-small``, because its own pack no longer samples frames.
-        is_beside_sampled: whether another sound of its edit was sampled from the same preset. A named effect then had that
-            sound's settings, and still gets them.
+        is_moved: whether the edit switches to the pack ``paper-small``, because its own pack no longer samples frames.
+        is_beside_sampled: whether another sound of the edit was sampled with the same preset. A named effect then shared that
+            sound's settings, and still does.
     """
 
     recipe: Raw
@@ -92,7 +92,7 @@ class StoredRecipe:
 
     @cached_property
     def base(self) -> str:
-        """The old preset whose values the recipe has. A pack's own preset stands for its ``fast`` and ``quality``."""
+        """The old preset that the recipe was derived from. A pack's own preset took the place of ``fast`` and ``quality``."""
         values = self.values
         if values.get("window.chained"):
             return PIPELINE if values.get("window.rate") else SMALL_PACK
@@ -111,7 +111,7 @@ class StoredRecipe:
         return "quality" if marks > 1 else "fast"
 
     @property
-    def _finished_a_drawing(self) -> bool:
+    def _had_diffusion_over_drawing(self) -> bool:
         """Whether a diffusion step ran over a drawn effect. Since format 4, such an edit is only drawn."""
         is_plain = self.base in ("fast", "quality") and self.values.get("method") == "soundini"
         return is_plain and self.release < LAST_OF_FORMAT_4 and self.models in (EMBEDDED, "")
@@ -123,11 +123,11 @@ class StoredRecipe:
 
     @cached_property
     def sampler(self) -> Sampler:
-        """What made the sound's frames."""
+        """How the sound was rendered."""
         values, models = self.values, self.models
         method = values.get("method", "auto")
         is_drawn = self._names_effect and not self.is_beside_sampled
-        if is_drawn or method == "drawn" or self._finished_a_drawing:
+        if is_drawn or method == "drawn" or self._had_diffusion_over_drawing:
             return "effect"
         paints = models in _MATERIAL_PACKS or (not models and self.base == "paper-cpu")
         if paints and method in ("auto", "soundini") and not (self.has_prior or self.is_moved):
@@ -149,11 +149,11 @@ class StoredRecipe:
         return self.way == "paper" and self.models in (EMBEDDED, *_MATERIAL_PACKS)
 
     def migrated(self, dropped: list[str]) -> Raw:
-        """Return today's preset for the same way of editing, with the user's changes that still have an effect."""
+        """Return the current preset for the same kind of edit, plus the user's changes that still have an effect."""
         if not is_complete_old_recipe(self.recipe):
             return _nested(without_retired(_flattened(self.recipe), dropped))
         values, sampler = dict(self.values), self.sampler
-        if self._finished_a_drawing and self.release >= (0, 6):
+        if self._had_diffusion_over_drawing and self.release >= (0, 6):
             dropped.append("method")
         if sampler == "pipeline":
             if values.get("sampling.noise") in _READ_AS_SHARED_NOISE:
@@ -223,7 +223,7 @@ def is_complete_old_recipe(recipe: Raw) -> bool:
 
 
 def still_has_effect(name: str, values: Raw, sampler: Sampler, *, has_prior: bool = False) -> bool:
-    """Return whether today's successor of a sampler reads one of some settings, and means the same by it."""
+    """Return whether the current replacement of ``sampler`` still reads the setting ``name``, with the same meaning."""
     if is_gone(name, values[name]) or (sampler == "pipeline" and name in _IGNORED_BY_PIPELINE):
         return False
     drops_text = name == "guidance.lambda_text" and not values[name]
@@ -247,7 +247,7 @@ def still_has_effect(name: str, values: Raw, sampler: Sampler, *, has_prior: boo
 
 
 def as_pipeline_read_them(values: Raw) -> Raw:
-    """Replace the values that the pipeline used to read as other values."""
+    """Replace values that the old pipeline treated as aliases with the values that it actually used."""
     read = {}
     if values.get("sampling.noise") in _READ_AS_SHARED_NOISE:
         read["sampling.noise"] = "shared"

@@ -1,7 +1,7 @@
-"""The entrance to the migration: bring a stored record of any format to today's, and write it back beside a backup.
+"""The entry point of the migration: convert a stored record to the current format, and write it back with a backup.
 
-A *record* is the raw JSON of anything that users have stored; :data:`Kind` lists what there is. Each step of the migration
-takes a list ``dropped``, and adds the names of the user's settings that it had to drop.
+A *record* is the raw JSON of anything that users have stored; :data:`Kind` lists the types. Each migration step takes a list
+``dropped``, and appends the names of the user's settings that it had to drop.
 """
 
 from collections.abc import Sequence
@@ -26,32 +26,32 @@ from soundini.errors import Message, NewerFormatError
 FORMAT = 5
 """Version of the files that this release writes."""
 ORIGINAL = f".json.before-format-{FORMAT}"
-"""Suffix of the backup of a migrated record. A program that lists ``*.json`` does not take it for a record."""
+"""Suffix of the backup of a migrated record. It does not end in ``.json``, so a backup is never listed as a record."""
 ORIGINALS = r"(?:\.json\.before-format-\d+|\.before-format-4\.json)"
-"""Pattern of that suffix, and of the suffixes of the backups that earlier migrations made."""
+"""Regular expression for that suffix, and for the backup suffixes of earlier migrations."""
 
 type Kind = Literal["edit", "job", "ticket", "draft", "recipe", "row", "pack"]
-"""An *edit* is the record beside an output, and a *recipe* a file with settings alone. A *ticket* is a server's record of a job,
-and a *draft* the page's. A *row* holds the ``preset`` and the ``settings`` of a batch's row, and a *pack* is ``pack.json``."""
+"""An *edit* is saved next to an output video, and a *recipe* holds only settings. A *ticket* is the server's record of a job, and
+a *draft* the web app's unsent form. A *row* is a batch row's ``preset`` and ``settings``, and a *pack* is ``pack.json``."""
 _WRITTEN_BY_HAND = ("recipe", "row", "pack")
-"""These kinds state no format. Their migrations always run, and leave a record of today as it is."""
+"""Kinds without a format version. Their migrations always run, and leave a current record unchanged."""
 
 
 class Migrated(NamedTuple):
-    """A record of today's format, and the names of the settings that its user had changed and that were dropped."""
+    """A record in the current format, and the names of the user's settings that were dropped."""
 
     record: Raw
     dropped: tuple[str, ...] = ()
 
 
 def migrate(kind: Kind, record: Raw, models: str = "") -> Migrated:
-    """Return a record in today's format. It keeps what the user meant, but may give other pixels. The argument is not changed.
+    """Return a copy of a record in the current format. It keeps the user's intent, but may give different pixels.
 
-    Nothing is validated: what is wrong stays, so that the record's reader can name it.
+    Nothing is validated: invalid values are kept, so that the caller can report them.
 
     Args:
-        models: for a ticket or a draft, the server's default models, which decide whether a plain form was drawn. Without
-            them, such a form keeps its settings of sampling.
+        models: for a ticket or a draft, the server's default models, which decide whether a form without a method was drawn or
+            sampled. If empty, such a form keeps its sampling settings.
     """
     dropped: list[str] = []
     step = {
@@ -71,7 +71,7 @@ def migrate(kind: Kind, record: Raw, models: str = "") -> Migrated:
 
 
 def dropped_notes(names: Sequence[str]) -> list[Message]:
-    """Say which settings a migration dropped, if any."""
+    """Return a note for the user that lists the dropped settings, or an empty list."""
     note = Message(
         "stored settings that no longer apply are dropped: {names}; the changelog has their upgrade steps",
         {"names": ", ".join(names)},
@@ -98,13 +98,13 @@ def is_outdated(path: Path) -> bool:
 
 
 def write_record(path: Path, text: str) -> None:
-    """Replace a stored record atomically. One of an earlier format is first copied to a backup beside it."""
+    """Replace a stored record atomically. If the file has an earlier format, first copy it to a backup."""
     if is_outdated(path):
         write_durably(path.with_suffix(ORIGINAL), path.read_bytes())
     write_durably(path, text.encode())
 
 
 def _format_of(record: Any) -> int:
-    """Return a record's format, or 1 if it states none. Edits and jobs state theirs since 3, tickets and drafts since 4."""
+    """Return a record's format version, or 1 if it has none. Edits and jobs state it since 3, tickets and drafts since 4."""
     version = record.get("format") if isinstance(record, dict) else None
     return version if isinstance(version, int) else 1

@@ -1,1 +1,1 @@
-"""Place an edit in its shot, draw or paint it, and lay it into the footage. This needs no torch."""
+"""Place an edit in its shot, draw or paint it, and composite it into the footage. This package does not need torch."""

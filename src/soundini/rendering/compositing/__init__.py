@@ -1,1 +1,1 @@
-"""Composite sampled pictures and materials into the frames, where ``placement/`` says that they go. This needs no torch."""
+"""Composite sampled effects and materials into the frames, at the positions that ``placement/`` chooses. Needs no torch."""

@@ -1,7 +1,7 @@
 """Show an image of plants on the ground as billboards: round cut-outs that are scattered over a plane and face the camera.
 
-A flower then shrinks with distance and is never sheared, as it would be on a flat tile. Sampled meadows start from
-billboards, and bend in the wind by them.
+A flower then shrinks with distance and is never sheared, as it would be on a flat tile. Billboards are the initial image
+for sampling a meadow, and the pieces that later bend in the wind.
 """
 
 from collections.abc import Callable
@@ -14,15 +14,15 @@ import numpy as np
 from soundini.base.pixels import blur, grey, smoothstep
 from soundini.base.seeds import stable_seed
 
-_SPACING = (0.36, 0.25)  # between billboards, across and in depth, in sides of the image
-_SIDE = 0.8  # of a billboard, in sides of the image
+_SPACING = (0.36, 0.25)  # distance between billboards across and in depth, in image sides
+_SIDE = 0.8  # side of a billboard, in image sides
 _MAX_VARIATIONS = (0.2, 0.25, 0.16)
 """Largest random change of a billboard's size, tilt in radians and brightness. Exact copies would show as a pattern."""
-_PIVOT_BELOW_MIDDLE = 0.05  # where a billboard bends, in its sides; nearer ones hide the rest
-_MIN_SCALE = 0.15  # relative to the nearest; farther away, only the mean colour is shown
+_PIVOT_BELOW_MIDDLE = 0.05  # pivot for bending, in billboard sides; the part below is hidden
+_MIN_SCALE = 0.15  # minimum scale relative to the nearest; beyond it, the mean colour is shown
 _RANDOM_RANGES = 97, 89, 83, 79, 73, 18
 """Ranges of a billboard's random integers: for its position across and in depth, size, tilt, brightness and piece."""
-_MAX_ROWS = 40  # and columns; a plane that has lost its track can stretch without end
+_MAX_ROWS = 40  # also limits columns, because a badly tracked plane can stretch without end
 
 
 class Billboards:
@@ -49,9 +49,11 @@ class Billboards:
             plane: the homography from pixels to sides of the image.
         """
         canvas = np.tile(self._colour, (*size, 1))
-        _, numbers, centres, axes, gains = self._scatter(plane, size)
-        for number, centre, axis, gain in zip(numbers, centres, axes, gains.tolist(), strict=True):
-            if warped := _warp_piece(canvas, self._pieces[number], centre.item(), axis.item()):
+        _, piece_ids, centres, axes, gains = self._scatter(plane, size)
+        for piece_id, centre, axis, gain in zip(
+            piece_ids, centres, axes, gains.tolist(), strict=True
+        ):
+            if warped := _warp_piece(canvas, self._pieces[piece_id], centre.item(), axis.item()):
                 below, piece, _ = warped
                 colours = np.minimum(gain * cv2.cvtColor(piece, cv2.COLOR_RGBA2RGB), 1)
                 _blend_in(below, colours, piece)
@@ -60,7 +62,7 @@ class Billboards:
     def bend(
         self, image: np.ndarray, plane: np.ndarray, lean_at: Callable[[np.ndarray], np.ndarray]
     ) -> np.ndarray:
-        """Cut each billboard out of an image that was made from them, and lay it back leaning from its roots.
+        """Bend the plants of an image that was sampled from these billboards, by shearing each billboard's area around its roots.
 
         One warp of the whole image would smear it wherever a plant passes in front of another.
 
@@ -68,11 +70,11 @@ class Billboards:
             lean_at: gives the shear to the right at positions on the plane, ``[2, 1, N]`` -> ``[1, N]``.
         """
         canvas = image.copy()
-        places, numbers, centres, axes, _ = self._scatter(plane, (len(image), image.shape[1]))
-        leans = lean_at(places[:, None])[0].tolist() if len(numbers) else []
-        for number, centre, axis, lean in zip(numbers, centres, axes, leans, strict=True):
+        places, piece_ids, centres, axes, _ = self._scatter(plane, (len(image), image.shape[1]))
+        leans = lean_at(places[:, None])[0].tolist() if len(piece_ids) else []
+        for piece_id, centre, axis, lean in zip(piece_ids, centres, axes, leans, strict=True):
             if warped := _warp_piece(
-                canvas, self._pieces[number], centre.item(), axis.item(), lean
+                canvas, self._pieces[piece_id], centre.item(), axis.item(), lean
             ):
                 below, piece, shear = warped
                 size, border = below.shape[1::-1], cv2.BORDER_REFLECT
@@ -96,7 +98,7 @@ class Billboards:
             for x in (cells.min(0) - 3, cells.max(0) + 3)
         )
         to_pixels = np.linalg.inv(plane)
-        # Even rows come first, and only fill gaps. In one order, the rows would cut each other to slivers.
+        # Even rows are drawn first, and only fill gaps. In strict order, each row would leave only a sliver of the one before.
         rows = sorted(range(first[1], last[1]), key=lambda row: row % 2)
         cells = np.array([*product(rows, range(first[0], last[0]))]).reshape(-1, 2)
         randoms = np.array([_random_integers(*cell) for cell in cells.tolist()])
@@ -108,7 +110,7 @@ class Billboards:
         depth, randoms = depth[is_visible], randoms[is_visible]
         centres = (pixels[0] + 1j * pixels[1])[is_visible] / depth
         axes = _SIDE * (complex(*to_pixels[:2, 0]) - centres * to_pixels[2, 0]) / depth
-        # Nearer ones hide its lower half, so its upper half has to stay on its point.
+        # Nearer billboards hide the lower half, so anchor each billboard by its upper half.
         centres += 0.3j * axes.real
         growth, tilt, gain = (np.array(_MAX_VARIATIONS) * (randoms[:, 2:5] / 39 - 1)).T
         axes *= 1 + growth + 1j * tilt

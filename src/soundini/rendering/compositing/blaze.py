@@ -1,6 +1,7 @@
-"""Replace all that is around the subject with a burning world: rows of flames from the horizon to the camera.
+"""Replace everything around the subject with a burning landscape: rows of flames from the horizon to the camera.
 
-Every row shows copies of one sampled image of flames. Lengths are in frame heights. :mod:`.place` explains worlds and plates.
+Every row shows copies of one sampled image of flames. Lengths are in frame heights. A *plate* is the new background without the
+subject; see :mod:`.place`.
 """
 
 import math
@@ -21,10 +22,10 @@ from soundini.sound.track.dynamics import FULL_FROM
 
 _ROWS_BEHIND = ((0.0, 0.42, 0.65), (0.2, 0.6, 0.9), (0.4, 0.75, 1.0))
 """For each row behind the subject: its share of the way from the horizon to the feet, its height, and its brightness."""
-_FRONT_ROW_HEIGHT = 0.6  # of the flames along the frame's bottom
+_FRONT_ROW_HEIGHT = 0.6  # height of the flames along the frame's bottom
 _CLEARING = 0.3  # distance from the subject within which the front row stays low
-_FLAME_ASPECT = 1.4  # width of a copy of the flames, in its heights
-_FLAME_SPACING = 0.7  # between two copies, in their widths
+_FLAME_ASPECT = 1.4  # width-to-height ratio of one copy of the flames
+_FLAME_SPACING = 0.7  # distance between two copies, relative to their width
 _UNLIT_GROUND = 0.14  # brightness of the ground far from flames
 _FIRELIGHT = np.array([1.0, 0.42, 0.12], np.float32)
 _EMBER_COLOUR = np.array([1.0, 0.3, 0.04], np.float32)
@@ -34,7 +35,7 @@ _SMOKE_DISPLACEMENT = 0.035
 
 
 def show_blaze(place: Place, flames: np.ndarray, *, is_wall: bool) -> Frame:
-    """Return the frame with a burning world around its subject.
+    """Return the frame with a burning landscape around its subject.
 
     Args:
         flames: premultiplied RGBA.

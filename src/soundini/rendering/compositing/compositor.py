@@ -1,7 +1,7 @@
-"""Join an edit to the footage. This is the last step of every pass, whether it draws, paints or samples.
+"""Composite an edit into the footage. This is the last step for every sound, whether its edit is drawn, painted or sampled.
 
-An edit is made on the *stage*: the frame without its black bars, its camera roll and its fade. The compositor gives the edit
-the grain, sharpness, fade and tones of the footage, and puts back the figures that stand in front.
+An edit is made on the *stage*: the frame without its black bars, its camera roll and its fade. The compositor gives the edit the
+grain, sharpness, fade and monochrome tint of the footage, and puts back the figures that stand in front.
 """
 
 from collections import deque
@@ -23,24 +23,24 @@ from soundini.scene.footage import Seen
 from soundini.scene.stage import FAINTEST, Stage
 from soundini.scene.stock import CameraLook
 
-_MOVED_DETAIL = 1.5  # change of fine detail, in grey levels, from which a pixel counts as moved
+_MOVED_DETAIL = 1.5  # change of fine detail, in grey levels, at which a pixel is treated as moved
 _LIGHT_SIDE = 128  # longer side in pixels at which an edit's change of light is measured
-_LIGHT_BLUR = 0.12  # deviation of the blur of that change, as a share of that side
-_GAIN_RANGE = (0.1, 1.1)  # on the brightness of what stands in front; more would burn a face out
-_MAX_COLOUR_CAST = 0.08  # difference of one channel's log gain from that of the brightness
+_LIGHT_BLUR = 0.12  # sigma of the blur on that change, as a fraction of that side
+_GAIN_RANGE = (0.1, 1.1)  # limits of the gain on figures in front; more would overexpose a face
+_MAX_COLOUR_CAST = 0.08  # maximum difference between a channel's log gain and the overall one
 _LIT_STRUCTURE = (0.6, 0.9)
-"""Shares of its local structure between which a pixel comes to count as only lit by an edit, and not covered."""
-_LIT_AREA = (0.02, 0.15)  # shares of the frame between which such pixels come to set the light
-_REPLACED_CHANGE = (2, 24)  # grey levels between which a soft edge's background counts as replaced
+"""A pixel goes from covered to merely relit as the fraction of its local structure that survives the edit crosses this range."""
+_LIT_AREA = (0.02, 0.15)  # relighting fades in across this relit share of the background
+_REPLACED_CHANGE = (2, 24)  # change in grey levels, from an intact background to a replaced one
 
 
 @dataclass(frozen=True, eq=False)
 class Staged:
-    """A frame as an edit sees it. All images are ``uint8``.
+    """A frame converted to the stage. All images are ``uint8``.
 
     Args:
-        fitted: the frame between its bars, at the size of the edit.
-        picture: the same without its roll and its fade.
+        fitted: the frame without its black bars, at the size of the edit.
+        picture: ``fitted`` with the camera roll and the fade undone.
     """
 
     frame: np.ndarray
@@ -59,7 +59,7 @@ class EditLayer:
 
     Args:
         below: the frame before the edit.
-        opacity: of the edit, in the pixels between the bars. None shows all that the edit has changed.
+        opacity: the edit's opacity per pixel of the frame without its black bars. With None, every changed pixel is opaque.
         cover: where the edit may have replaced the footage, in the same pixels; 0 if that is unknown.
         moves: whether the edit displaces much of the frame, as an earthquake does.
     """
@@ -73,13 +73,13 @@ class EditLayer:
 
 @dataclass(frozen=True, eq=False)
 class Compositor:
-    """Joins the layers of one pass to one frame.
+    """Composites the layers of one sound's edit into one frame.
 
     Args:
         cue: the frame's own row of the cue sheet.
-        filmed: the staged source, whose grain, sharpness and levels a layer gets. With None, a layer keeps its own.
+        filmed: the unedited frame on the stage. Layers are matched to its grain, sharpness and levels, unless it is None.
         front: the alpha of what stands in front of the edit.
-        pan: the kernel of the footage's motion blur, which a layer gets too. Surfaces apply it themselves.
+        pan: the footage's motion blur kernel, to apply to layers. None for surfaces, which apply it themselves.
     """
 
     stage: Stage
@@ -106,19 +106,19 @@ class Compositor:
         return stage.framed(edited, below.frame)
 
     @cached_property
-    def _stock(self) -> CameraLook | None:
+    def _camera_look(self) -> CameraLook | None:
         return None if self.filmed is None else CameraLook.of(self.filmed)
 
     def _matched_to_footage(self, layer: EditLayer) -> np.ndarray:
-        if self._stock is None:
+        if self._camera_look is None:
             return layer.picture
         below, time = layer.below.picture, float(self.cue.times[0])
         if layer.opacity is not None:
-            return self._stock.filmed(below, layer.picture, time, self.pan)
+            return self._camera_look.filmed(below, layer.picture, time, self.pan)
         is_changed = _changed(below, layer.picture)
         filmed = layer.picture.copy()
         if box := box_above(is_changed, 0):
-            inside = self._stock.filmed(below[box], layer.picture[box], time, self.pan)
+            inside = self._camera_look.filmed(below[box], layer.picture[box], time, self.pan)
             cv2.copyTo(inside, is_changed[box], filmed[box])
         return filmed
 
@@ -126,7 +126,7 @@ class Compositor:
 def composited(
     stream: Stream, edit: Callable[[Stream], Stream], cues: Cues, recipe: Recipe, *, is_filmed: bool
 ) -> Stream:
-    """Run an edit of whole frames on frames without their fades, and composite what it changes.
+    """Undo each frame's fade, run ``edit`` on the stream of whole frames, and composite its changes into the original frames.
 
     Args:
         is_filmed: whether the changes get the grain, the sharpness and the levels of the footage.
@@ -183,7 +183,7 @@ def _blend(source: np.ndarray, edited: np.ndarray, weight: np.ndarray) -> np.nda
 def _behind(
     front: np.ndarray, source: np.ndarray, edited: np.ndarray, cover: np.ndarray | float
 ) -> np.ndarray:
-    """Put what stands in front back over an edit: in the edit's light, and without the old background in its soft edge."""
+    """Put the figures in ``front`` back over an edit, relit to match it, and with the old background removed from their edges."""
     if (box := box_above(front, 0, margin=8)) is None:
         return edited
     figure, below, alpha = source[box], edited[box], front[box]
@@ -200,8 +200,8 @@ def _behind(
 def _measure_gain(source: np.ndarray, edited: np.ndarray, background: np.ndarray) -> np.ndarray:
     """Return the smooth factor by which an edit changes the light of the background in each channel, ``[h, w, 3]``.
 
-    Light leaves the structure of an image as it is. Where the structure is gone, the edit covers the background, and tells
-    nothing about its light.
+    Relighting preserves an image's local structure. Where the structure is gone, the edit covers the background, so those
+    pixels are ignored.
     """
     old, new = (np.log(fit_within(x, _LIGHT_SIDE) + np.float32(6)) for x in (source, edited))
     background = fit_within(background, _LIGHT_SIDE) ** 4
@@ -212,7 +212,7 @@ def _measure_gain(source: np.ndarray, edited: np.ndarray, background: np.ndarray
     weight = background * smoothstep(covariance / (np.maximum(*variances) + 1e-4), *_LIT_STRUCTURE)
     confidence = float(smoothstep(weight.sum() / (background.sum() + 1), *_LIT_AREA))
     change, weight = (fit_within(x, _LIGHT_SIDE // 4) for x in (scale(new - old, weight), weight))
-    # Far from all lit pixels, their mean counts.
+    # Far from all relit pixels, fall back to their mean.
     mean, sigma = change.sum((0, 1)) / (weight.sum() + 1e-6), _LIGHT_BLUR * max(weight.shape)
     local = scale(blur(change, sigma) + np.float32(1e-3) * mean, 1 / (blur(weight, sigma) + 1e-3))
     brightness = grey(local)[..., None]

@@ -11,14 +11,14 @@ from soundini.rendering.compositing.stream import Frame, Stream
 def through_dissolves(
     stream: Stream, numbers: Sequence[int], dissolved: np.ndarray, is_shown: np.ndarray
 ) -> Stream:
-    """Weigh the edit of each frame in a dissolve by the share of its shot, and add the edit of the other shot.
+    """Cross-fade the edits of two shots through each dissolve, with the same weights as the footage.
 
-    Each frame was edited as a part of the shot that shows more in it. For the other shot, the change of its frame nearest to
-    the middle of the dissolve is held still. So the first half of a dissolve waits until the middle has arrived.
+    Each frame was edited as part of the shot that dominates it. The other shot's edit (edited minus source) is frozen at its
+    frame nearest to the middle of the dissolve. So the first half of a dissolve is buffered until the middle arrives.
 
     Args:
-        numbers: of the frames in the video. A preview leaves some out.
-        dissolved: see :attr:`soundini.scene.shot.ShotFootage.dissolved`.
+        numbers: the frames' numbers in the video. A preview skips some frames.
+        dissolved: the weight of the later shot in each frame of a dissolve, and 0 in all other frames.
         is_shown: whether a sound edits each frame. The other frames get nothing of the other shot's edit.
     """
 

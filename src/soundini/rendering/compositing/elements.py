@@ -1,7 +1,7 @@
 """The two kinds of sampled sprite, flames and the cloud of an explosion: how large each is, and how its layer is made.
 
-Both implement :class:`.sprites.Element`. The sampler crops the frame to a sprite's *extent*, and samples the sound's picture
-in that crop. An edit *spills* if it may reach beyond its region.
+Both implement :class:`.sprites.Element`. A sprite's *extent* is its bounding rectangle; the sampler crops the frame to it and
+samples the fire there. ``placement.spills`` says whether an edit may extend beyond the user's region.
 """
 
 import math
@@ -31,18 +31,18 @@ from soundini.rendering.placement.sites import Site
 from soundini.scene.stock import defocus_of
 
 FILLED = 0.87
-"""About the share of its crop's sides that a fire or an explosion fills. A larger one would show the crop's edges."""
-_BLAST_GROWTH = 1.5  # factor by which an explosion is higher than the fire that it comes from
-_SMOKE_GROWTH = 0.08  # share by which smoke grows in a second
+"""Approximate fraction of its crop's sides that a fire or an explosion fills. A larger one would reveal the crop's edges."""
+_BLAST_GROWTH = 1.5  # height of an explosion relative to the fire that it comes from
+_SMOKE_GROWTH = 0.08  # relative growth of smoke per second
 _MAX_ABOVE_FRAME = 0.55
-"""Of an explosion's crop, in frame heights; the fireball fills its lower part."""
+"""Maximum overhang of an explosion's crop above the frame, in frame heights. The fireball fills the crop's lower part."""
 _PAN_LOOKAHEAD_SECONDS = 1.5
 _CLOUD_X_RANGE = (0.2, 0.8)  # shares of the frame's width between which a cloud stays
-_HEIGHT_EXPONENT = 0.6  # the height follows the amount to this power, and the width does the rest
+_HEIGHT_EXPONENT = 0.6  # height scales by ``effect.amount`` to this power, and width by the rest
 _CLOUD_WARP = 0.05  # how far noise warps the rim of a cloud, as a share of its height
-_FLAME_WARP = 0.35  # the same for the tips of each further fire
-_FLAME_WARP_GRID = (48, 48)  # columns and rows at which that smooth noise is read
-_FLASH_SECONDS = 0.09  # in which the flash of an explosion falls to a third
+_FLAME_WARP = 0.35  # the same for the flame tips of every fire but the first
+_FLAME_WARP_GRID = (48, 48)  # columns and rows at which that smooth noise is evaluated
+_FLASH_SECONDS = 0.09  # time constant of the exponential decay of an explosion's flash
 _FLASH_COLOUR = np.array([1.3, 1.05, 0.7], np.float32)
 
 
@@ -51,7 +51,7 @@ class Flames:
     """Flames that were sampled at their size and with their motion, so the compositor adds neither.
 
     Args:
-        explodes: how far the fire is an explosion in each frame of the current window, 0 to 1, by the frame's number.
+        explodes: the blend from fire (0) to explosion (1), by frame number, for the frames that are being sampled.
         is_wall: whether the flames rise behind the figures, across the whole frame.
     """
 
@@ -65,7 +65,7 @@ class Flames:
             sprites.active.sort(key=lambda each: -each.site.y)
 
     def extent(self, at: CuedFrame, sprite: Sprite) -> Spot:
-        """Return the extent of the flames, grown as far as they are an explosion."""
+        """Return the extent of the flames, enlarged in proportion to their blend towards an explosion."""
         base, share = self._flame_extent(at, sprite), self._explosion_share(at)
         if not (share and at.placement.spills):
             return base
@@ -74,7 +74,7 @@ class Flames:
         return Spot(base.row + 0.1 * higher, base.column, base.height + higher, base.width + wider)
 
     def _explosion_share(self, at: CuedFrame) -> float:
-        """Return how far the fire is an explosion. The last value holds while the next sound fades in."""
+        """Return the blend from fire (0) to explosion (1). The last value is held while the next sound fades in."""
         return self.explodes[min(at.number, max(self.explodes))]
 
     def _flame_extent(self, at: CuedFrame, sprite: Sprite) -> Spot:
@@ -112,7 +112,7 @@ class Cloud:
     """An explosion whose growth was sampled, so the compositor does not scale it."""
 
     def update(self, at: CuedFrame, sprites: Sprites) -> None:
-        """Track the clouds, and keep in view those that the user has not placed: they burst ahead of a pan."""
+        """Track the clouds. Unless the user placed them, keep them in view, and start new clouds ahead of a camera pan."""
         count, placement = sprites.count, at.placement
         track_explosions(at, sprites)
         is_new = sprites.count > count
@@ -154,7 +154,7 @@ def _shrunk_to_amount(
 
 
 def _burst_in_all_pieces(at: CuedFrame, sprites: Sprites, *, is_new: bool) -> None:
-    """Give a copy of the cloud to each other piece of the user's region."""
+    """Give each further component of the user's region a copy of the cloud."""
     cloud, *copies = sprites.active
     if is_new:
         for site in (each for each in at.find_sites(explosion) if each != cloud.site):
@@ -172,7 +172,7 @@ def _pan_ahead(at: CuedFrame, site: Site) -> float:
 
 
 def _cloud_warp(at: CuedFrame, age: float, amount: float = 1.0) -> Bend:
-    """Return a warp that frays the outline of a cloud with rising eddies. It is sampled from round billows."""
+    """Return a warp that frays a cloud's outline with rising eddies, because the sampled cloud starts from round billows."""
 
     def bend(rows: np.ndarray, columns: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
         from_middle = np.hypot(rows - 0.65, columns - 0.5)
@@ -200,7 +200,7 @@ def flame_warp(at: CuedFrame, number: int) -> Bend | None:
 def _noise_pair(
     at: CuedFrame, rows: np.ndarray, columns: np.ndarray, cell: float, *, octaves: int
 ) -> list[np.ndarray]:
-    """Read two fields of noise around 0. Unlike the scene's own noise, they do not move with the camera."""
+    """Return two zero-centred noise fields with feature size ``cell``. Unlike the scene's noise, they ignore camera motion."""
     still = replace(at.scene, moment=Moment())
     return [still.noise(name, cell, (rows, columns), octaves=octaves) - 0.5 for name in "yx"]
 
@@ -211,7 +211,7 @@ def flame_size(at: CuedFrame) -> float:
 
 
 def _further_fires(at: CuedFrame) -> list[Site]:
-    """Return the drawn fire's sites on the ground that are in view or near it. In a pan, one enters as another leaves."""
+    """Return the drawn fire effect's ground sites that are in or near the view. In a pan, one enters as another leaves."""
     if at.placement.is_given:
         return []
     shot, frame = at.placement.shot.level, at.number_in_shot
@@ -223,7 +223,7 @@ def _further_fires(at: CuedFrame) -> list[Site]:
 
 
 def add_sparks(layer: np.ndarray, at: CuedFrame, extent: Spot, number: int = 0) -> None:
-    """Draw the sparks of a fire into a layer. Each ``number`` of a fire gives other sparks."""
+    """Draw the sparks of a fire into a layer. The fire's ``number`` seeds them."""
     if at.push is None:
         return
     rows, onsets = len(layer), at.push.onsets[0] + (0, 0, number)
@@ -245,7 +245,7 @@ def add_flash(layer: np.ndarray, at: CuedFrame, extent: Spot, age: float) -> Non
 
 
 def _defocused(layer: np.ndarray, at: CuedFrame) -> np.ndarray:
-    """Blur a layer as much as the background is out of focus, unless the user has chosen the region."""
+    """Blur a layer to match the background's defocus, unless the user has chosen the region."""
     if at.placement.is_given:
         return layer
     sigma = defocus_of(grey(at.scene.picture), 1 - at.scene.layers.front)

@@ -1,6 +1,7 @@
-"""Let figures and things sink a little into water or grass that replaces the filmed ground.
+"""Let figures and objects sink a little into water or grass that replaces the filmed ground.
 
-Their feet are all that a surface covers beyond its mask. :mod:`.surface` uses this; in a world, :mod:`.standing` does the job.
+Their feet are the only area that such a surface covers outside its mask. :mod:`.surface` uses this module; :mod:`.standing` is
+the equivalent for a fully replaced background.
 """
 
 from dataclasses import dataclass
@@ -14,7 +15,7 @@ from soundini.kit.water import MAX_WADING_FRACTION, submerged
 from soundini.rendering.compositing.placed_frame import PlacedFrame
 
 _WALL_DEPTH = 0.008
-"""How far a surface climbs a wall, in frame heights. It has no breakers, so any step in its edge would show."""
+"""How far a surface climbs a wall, in frame heights. It is small because no breaking waves hide steps in the surface's edge."""
 _WALL_DEPTH_ON_TABLE = 0.04  # on a tabletop, cups are as wide as a wall is elsewhere
 _SOFT_EDGE = 0.008  # width of a matte's soft edge below a foot, in frame heights
 
@@ -24,7 +25,7 @@ class Feet:
     """Finds what sinks into a surface that lies on the ground.
 
     Args:
-        contact: the row on which each pixel's thing stands, see :meth:`~soundini.kit.Scene.contact_with`.
+        contact: for each pixel, the row at which its object meets the ground; see :meth:`~soundini.kit.Scene.contact_with`.
         reach: the scene's matte, extended upwards over all that may sink.
         wall_depth: how far the surface climbs a wall, in frame heights.
     """
@@ -47,14 +48,14 @@ class Feet:
             return cls(scene, contact, matte)
         above = contact - np.arange(height)[:, None]
         is_low = (above > 0) & (above < height * deepest + 1)
-        # Only a hard edge of the matte is the outline of something. A feather is not.
+        # Only a hard edge of the matte is an object's outline. A feathered edge is not.
         below = np.minimum(contact + max(3, round(_SOFT_EDGE * height)), height - 1).astype(np.intp)
         solid = np.take_along_axis(matte[:, :: scene.layers.step], below, 0) > 0.75
         # A foot that the frame cuts off has the surface only beside it.
         lowest = matte[-1:, :: scene.layers.step]
         beside = cv2.dilate(lowest, np.ones((1, lowest.size // 8 | 1), np.uint8)) > 0.75
         solid = np.where(contact < height, solid, beside)
-        # Single columns that stay dry would hang from a thing like drips.
+        # Single columns that stay dry would hang from an object like drips.
         solid = cv2.dilate(solid.view(np.uint8), np.ones((3, lowest.size // 40 | 1), np.uint8)) > 0
         sinking = cv2.dilate((is_low & solid).astype(np.float32), np.ones((3, 5), np.uint8))
         sinking = cv2.resize(sinking, scene.size[::-1])
@@ -83,7 +84,7 @@ class Waders:
         return cv2.max(matte, (3 * self.scene.layers.front).clip(0, 1) * matte.max(1)[:, None])
 
     def covered(self, depth: np.ndarray, front: np.ndarray) -> np.ndarray:
-        """Give each figure one waterline above its lowest row. One for each column would cut steps into a close-up."""
+        """Return the surface's alpha, with one waterline per figure. A waterline per column would cut steps into a close-up."""
         scene, rows = self.scene, np.s_[-len(depth) :]
         people, first = scene.layers.foreground, scene.size[0] - len(depth)
         labels = people.labels[rows]
@@ -102,7 +103,7 @@ class Waders:
 def _ground_rows(scene: Scene, depth: np.ndarray) -> np.ndarray:
     """Return which row of the ground lies below each pixel of a surface, given its depth in frame heights.
 
-    Rows count from the first of ``depth``, and only every ``scene.layers.step``-th column is returned.
+    Rows are relative to the first row of ``depth``, and only every ``scene.layers.step``-th column is returned.
     """
     rows = np.arange(len(depth), dtype=np.float32)[:, None]
     return rows + scene.size[0] * cv2.blur(depth, (9, 5))[:, :: scene.layers.step]

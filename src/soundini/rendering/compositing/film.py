@@ -13,14 +13,14 @@ from soundini.rendering.cues.sheet import Cues
 
 
 def keeps_tones(cues: Cues, recipe: Recipe) -> bool:
-    """Return whether an edit takes the film's tones in any frame of the cue sheet, by the setting ``effect.tones``."""
+    """Return whether an edit is converted to the film's tones in any of the cues' frames, according to ``effect.tones``."""
     if recipe.effect.tones != "auto":
         return recipe.effect.tones == "footage"
     return bool(cues.tones.any()) and "color" not in recipe.effect.settings
 
 
 def in_tones(source: np.ndarray, edited: np.ndarray, tones: np.ndarray) -> np.ndarray:
-    """Apply only an edit's change of brightness to the source, along the tones of the film.
+    """Apply only an edit's change of brightness to the source, mapped through the film's tones.
 
     A colour film has no tones, so the mean colour of the source is used.
     """

@@ -1,7 +1,6 @@
-"""Cover the ground of a place with a ready material, if the sound's picture is the sky or the flames and not the ground.
+"""Texture the ground of a replaced background with a built-in material, for effects that leave the ground bare: skies and flames.
 
-Positions on the ground are measured in *swatches*, the squares of texture from which a sampled ground would start.
-:mod:`.place` explains places.
+Positions on the ground are measured in *swatches*, the square tiles of a ground texture. See :mod:`.place`.
 """
 
 from dataclasses import dataclass
@@ -14,13 +13,13 @@ from soundini.base.pixels import blur, grey, read_lattice
 from soundini.rendering.compositing.billboards import Billboards
 
 _COPIES_PER_SWATCH = (0.9, 2.2)
-"""Copies of the texture across and in depth. The plane of a place is steeper than a true ground."""
-_HOLLOW_SPACING = 0.33  # from one hollow of the ground to the next, in copies of the texture
+"""Repeats of the texture per swatch, across and in depth. They differ because the plane is steeper than real ground."""
+_HOLLOW_SPACING = 0.33  # distance between hollows of the ground, in repeats of the texture
 
 
 @dataclass(frozen=True, eq=False)
 class Floor:
-    """A square texture in [0, 1] that repeats. Each method takes the homography from pixels to swatches, and a size."""
+    """A square, tileable texture in [0, 1]. Each method takes the homography from pixels to swatches, and the output size."""
 
     texture: np.ndarray
 
@@ -34,7 +33,7 @@ class Floor:
         """Render the texture lying flat.
 
         Returns:
-            Its brightness around 1, and its height around 0. Pools and embers lie where the height is low.
+            A brightness map with a mean of about 1, and a height map centred on 0. Pools and embers lie where the height is low.
         """
         points = np.dstack([*np.indices(size, np.float32)[::-1]])
         to_copies = np.diag([*_COPIES_PER_SWATCH, 1]) @ plane

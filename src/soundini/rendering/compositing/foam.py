@@ -5,11 +5,11 @@ import numpy as np
 from soundini.base.pixels import blend, blur, grey, scale, smoothstep
 from soundini.rendering.compositing.layers import blur_widely
 
-_FOAM_SPREAD = (0.04, 0.012)  # from a waterline, sideways and down, in frame heights
+_FOAM_SPREAD = (0.04, 0.012)  # sideways and downward reach from a waterline, in frame heights
 _FOAM_COLOUR = np.array([0.9, 0.97, 1], np.float32)
-_FOAM_AT_BANKS = 0.5  # relative to the foam at a figure
-_SHADOW_STRENGTH = 0.4  # share of its light that the water below a figure loses
-_LEG_VISIBILITY = 0.3  # share of a leg that shows just below the surface
+_FOAM_AT_BANKS = 0.5  # amount of foam at a bank, relative to that at a figure
+_SHADOW_STRENGTH = 0.4  # fraction by which the water darkens below a figure
+_LEG_VISIBILITY = 0.3  # opacity of a leg just below the surface
 
 
 def add_foam(
@@ -19,7 +19,7 @@ def add_foam(
 
     Args:
         front: the alpha of the figures, including their parts under water.
-        height: of the whole frame in pixels, which sets the size of the foam.
+        height: the height of the whole frame in pixels, which sets the size of the foam.
         roughness: from 0 for calm water to 1.
     """
     across, down = (height * each for each in _FOAM_SPREAD)

@@ -1,6 +1,6 @@
-"""Bring a sound's picture, such as a sea or a meadow, in and out by a wipe. A cross-fade would show a ghost.
+"""Reveal and remove a sampled effect, such as a sea or a meadow, with a wipe. A cross-fade would look like a ghost image.
 
-The *front* is the ragged edge of that wipe. It climbs the frame for what lies on the ground, and descends for a sky.
+The *front* is the ragged edge of that wipe. It moves up the frame for an effect on the ground, and down for a sky.
 """
 
 from dataclasses import replace
@@ -17,26 +17,26 @@ from soundini.sound.hearing.looks import is_sky, is_water
 from soundini.sound.hearing.table import Look
 from soundini.sound.track.dynamics import FULL_FROM
 
-COVERED = 0.7  # level of the sound at which a material covers all of a thing
+COVERED = 0.7  # level of the sound at which a material covers an object completely
 _WORKING_SIDE = 320  # longer side in pixels at which a front is computed
-_OPAQUE_CHANGE = (8, 24)  # grey levels between which a pixel counts as covered, and not only lit
+_OPAQUE_CHANGE = (8, 24)  # change in grey levels, from a merely relit pixel to a covered one
 _NOISE_LEAD = 0.035  # how far noise moves the front, in frame heights
 _BRIGHTNESS_LEAD = 0.02  # how far bright details appear ahead of it, in frame heights
-_HALF_WIDTH = 0.015  # of the front, in frame heights
+_HALF_WIDTH = 0.015  # half the width of the front, in frame heights
 _HALF_WIDTH_IN_SKY = 0.12
-_SURF_WIDTH = 0.02  # of the foam along a front of water, in frame heights
+_SURF_WIDTH = 0.02  # width of the foam along a front of water, in frame heights
 _OVERLAP = 0.25
-"""Share of its area by which an edit recedes later than the next one spreads, so that no bare ground shows between."""
+"""Lag of a receding edit behind the next one, as a fraction of its area, so that no bare ground shows between them."""
 
 
 def behind_front(
     frame: Frame, spread: float, displaced: float, *, descends: bool, foams: bool = False
 ) -> Frame:
-    """Show only the part of an edit that lies between two fronts.
+    """Show only the part of an edit between two fronts: one that reveals it, and one that removes it.
 
     Args:
         spread: the share of the edit that the first front has revealed.
-        displaced: the share that the second front has taken away again, for the next sound's picture.
+        displaced: the share that the second front has removed again, to make room for the next effect.
         foams: whether the edit is water, which foams along its front.
     """
     if spread - displaced >= 1 or frame.edited is frame.source:
@@ -45,12 +45,12 @@ def behind_front(
     change = blur(cv2.absdiff(source, edited).max(2).astype(np.float32), 2)
     covered = smoothstep(change, *_OPAQUE_CHANGE)
     order = _arrival_order(edited, descends=descends, is_water=foams)
-    if descends and (mattes := frame.seen.mattes):  # a sky only lights the land, however much
+    if descends and (mattes := frame.seen.mattes):  # a sky relights land, but never covers it
         land = frame.seen.in_frame(total_share(mattes.parts, "ground", "water"))
         covered *= 1 - blur(fit_within(land, _WORKING_SIDE), 4).clip(0, 1)
     if frame.hidden is not None:  # foam on a white floor changes little
         covered = np.maximum(covered, fit_within(frame.hidden, _WORKING_SIDE))
-    # A front stands where it has passed its share of the edit's total change.
+    # Position each front so that the area behind it holds its share of the edit's total change.
     ranks = order.argsort(None, "stable")
     cumulative_change = np.cumsum((covered * change).flat[ranks] + 1e-6, dtype=float)
     half_width = _HALF_WIDTH_IN_SKY if descends else _HALF_WIDTH / (1 + 2 * foams)
@@ -70,7 +70,7 @@ def behind_front(
 
 
 def _with_surf(frame: Frame, shown: np.ndarray) -> Frame:
-    """Whiten water along its front, most on its crests, given a small alpha of the water that shows."""
+    """Whiten water along its front, mostly on wave crests. ``shown`` is the low-resolution alpha of the revealed water."""
     assert frame.hidden is not None
     light, size = grey(frame.edited).astype(np.float32), frame.mask.shape[::-1]
     shallow = cv2.resize(blur(1 - shown, _SURF_WIDTH * len(shown)), size) * frame.hidden
@@ -89,12 +89,12 @@ def faded(frame: Frame, share: float) -> Frame:
 
 
 def risen(frame: Frame, share: float, *, foams: bool = False) -> Frame:
-    """Show only the lowest part of an edit that lies on the ground."""
+    """Wipe an edit in from the bottom, so that only the fraction ``share`` of it is visible."""
     return behind_front(frame, share, 0, descends=False, foams=foams)
 
 
 def _arrival_order(image: np.ndarray, *, descends: bool, is_water: bool) -> np.ndarray:
-    """Return how late a front reaches each pixel. Whole flowers appear ahead of it, but water leaves no islands."""
+    """Return a map of when the front reaches each pixel. Bright details, such as flowers, come early, but hardly so in water."""
     light, (height, width) = grey(image).astype(np.float32), image.shape[:2]
     relief = blur(light, 0.006 * height) - blur(light, 0.05 * height)
     knots = np.random.default_rng(0).standard_normal((9, 9), np.float32)

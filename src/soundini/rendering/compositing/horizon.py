@@ -1,4 +1,4 @@
-"""Show a soft sky, such as a sunrise, as a *backdrop*: in place of all that is behind the figures, down to the floor.
+"""Show a soft sky, such as a sunrise, as a *backdrop* that replaces everything behind the figures, down to the floor.
 
 :mod:`.surface` uses this for a shot with too little sky of its own.
 """
@@ -19,7 +19,7 @@ def above_horizon(scene: Scene) -> np.ndarray:
     """Return the matte of a backdrop. It fades out where the floor begins, so that figures still stand on something."""
     rows = scene.coarse_grid[0] / scene.size[0]
     floor = scene.coarse_parts("ground", "water")
-    # Unlike the edge of the floor, its area is steady.
+    # Derive the horizon from the floor's area, which is more stable over time than its edge.
     free = (1 - scene.coarse_parts(*FOREGROUND)).clip(0, 1)
     floor, free = (cv2.GaussianBlur(x, (0, 1), 0.2 * x.shape[1]) for x in (floor, free))
     horizon = 1 - (floor / (free + 0.02)).mean(0)

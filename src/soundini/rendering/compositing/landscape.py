@@ -1,6 +1,6 @@
-"""Draw a simple landscape from noise: sky, clouds, hills and trees. It is the first draft of a :class:`.scenery.Scenery`.
+"""Draw a procedural landscape from noise: sky, clouds, hills and trees. It is the initial image of a :class:`.scenery.Scenery`.
 
-Lengths are in shorter sides of the frame, and colours in [0, 1].
+Lengths are relative to the frame's shorter side, and colours are in [0, 1].
 """
 
 from collections.abc import Iterator
@@ -37,11 +37,11 @@ _FIRELIT_SMOKE = np.array((0.9, 0.36, 0.1), np.float32)
 _GRASS = (0.36, 0.44, 0.24)
 _WATER = (0.3, 0.45, 0.55)
 _GROUND_FADE = 0.05  # distance below the horizon over which the scenery gives way to the ground
-_BEND_SPACING = 2.6  # between the bends of a river that a pan passes
+_BEND_SPACING = 2.6  # distance between the river bends that come into view during a pan
 
 
 def land_of(look: Look, *, is_sky: bool) -> Land:
-    """Choose the landscape that suits a sound's look. ``is_sky`` says whether the sound is shown in the sky."""
+    """Choose the landscape for ``look``, the description of a sound's effect. ``is_sky``: whether that effect is the sky."""
     if is_sky:
         return "smoke" if blazes(look) else "skyline"
     if is_rain(look):
@@ -53,7 +53,7 @@ def land_of(look: Look, *, is_sky: bool) -> Land:
 
 @dataclass(frozen=True, eq=False)
 class Landscape:
-    """Draws a landscape at some positions, ``[h, w]``.
+    """Draws a landscape at the coordinates ``below`` and ``aside``, each ``[h, w]``.
 
     Args:
         below: distance below the horizon.
@@ -160,7 +160,7 @@ class Landscape:
         return self._read(number, across * self.aside, down * self.below)
 
     def _read(self, number: int, x: np.ndarray, y: np.ndarray) -> np.ndarray:
-        """Read the smooth noise of some number. Its deviation and the size of its features are about 1."""
+        """Sample smooth noise; ``number`` selects the field. Its standard deviation and its feature size are about 1."""
         return read_lattice(self._lattice, y + 7.3 * number, x + 11.7 * number)
 
     @cached_property

@@ -1,6 +1,6 @@
-"""Build layers of flames and explosions, and composite them into a frame, where they light what is near.
+"""Build layers of flames and explosions, and composite them into a frame, where they light their surroundings.
 
-Layers are premultiplied RGBA in floats. :class:`CuedFrame` is what the samplers hand to every function that composites.
+Layers are premultiplied RGBA in floats. The samplers pass a :class:`CuedFrame` to every compositing function.
 """
 
 from collections.abc import Callable
@@ -16,30 +16,30 @@ from soundini.kit.scene import Scene
 from soundini.rendering.compositing.placed_frame import PlacedFrame
 from soundini.sound.track.push import Push
 
-FLAME_GAMMA = 1.25  # exponent that gives flames back the contrast which sampling takes
-BOLT_DECAY_SECONDS = 0.07  # seconds in which a bolt falls to a third
-_LIGHT_GAIN = 9.0  # firelight on what is near, in multiples of the scene's own light
+FLAME_GAMMA = 1.25  # exponent that restores the contrast which flames lose in sampling
+BOLT_DECAY_SECONDS = 0.07  # time constant of the exponential decay of a lightning bolt
+_LIGHT_GAIN = 9.0  # firelight on the surroundings, in multiples of the scene's own light
 _BLOOM_STRENGTH = 0.5
-_BACKLIT_SHARE = 0.12  # of the firelight on a figure in front, whose lit side is not seen
-_SOOT = 0.4  # share of its light that the scene loses around flames, or they would look pale by day
+_BACKLIT_SHARE = 0.12  # fraction of the firelight on a figure in front, which is lit from behind
+_SOOT = 0.4  # fraction by which the scene darkens around flames, or they would look pale by day
 
 type Bend = Callable[[np.ndarray, np.ndarray], tuple[np.ndarray, np.ndarray]]
-"""A warp: it moves the rows and columns at which an image is read, in shares of the image's sides."""
+"""A warp: it displaces the rows and columns at which an image is sampled, in fractions of the image's sides."""
 
 
 @dataclass(frozen=True, eq=False)
 class CuedFrame(PlacedFrame):
-    """A placed frame with the state of the sound at its moment.
+    """A :class:`PlacedFrame` plus the state of the sound at that frame.
 
     Args:
-        seconds: for which the sound's picture, such as a fire or a sea, has been moving.
-        level: how much of the picture the loudness asks for, 0 to 1.
+        seconds: the animation time of the effect, such as a fire or a sea.
+        level: the effect's intensity according to the loudness, 0 to 1.
         held: the level, held through short pauses.
         peak: the highest level since the last onset, and ``age`` the seconds since that onset.
-        push: how hard the sound drives the picture's motion, if it does.
+        push: how strongly the sound drives the effect's motion, or None.
         amount: ``effect.amount``, at most 1.
-        arrived: how far the picture has come in since its sound began, 0 to 1. Neither this nor ``amount`` may change what is
-            sampled, so that a change of them only composites again.
+        arrived: the progress of the effect's entrance, 0 to 1. Neither this nor ``amount`` may affect sampling, so that changing
+            them only requires compositing again.
     """
 
     seconds: float
@@ -53,7 +53,7 @@ class CuedFrame(PlacedFrame):
 
     @property
     def shown(self) -> float:
-        """The share of the picture that shows. Fires use ``amount`` alone, because they flare up by themselves."""
+        """The visible fraction of the effect. Fires use ``amount`` alone, because they flare up by themselves."""
         return self.amount * self.arrived
 
 
@@ -101,10 +101,10 @@ def add_layer(
 
 
 def blur_widely(field: np.ndarray, across: float, down: float | None = None) -> np.ndarray:
-    """Blur a field or an image by a Gaussian with deviations in pixels, on a grid that is as coarse as they allow."""
+    """Apply a fast Gaussian blur at reduced resolution. ``across`` and ``down`` are the sigmas in pixels."""
     size, sigmas = np.array(field.shape[1::-1]), np.array([across, down or across]).clip(0.01)
     coarse = np.ceil(size / np.maximum(1, sigmas / 2)).astype(int)
     x, y = (sigmas * coarse / size).tolist()
     small = cv2.resize(field, coarse.tolist(), interpolation=cv2.INTER_AREA)
-    # The floor keeps out denormal numbers, which are slow.
+    # The small offset avoids denormal numbers, which are slow.
     return cv2.resize(cv2.GaussianBlur(small + 1e-12, (0, 0), x, sigmaY=y), size.tolist())

@@ -1,8 +1,7 @@
-"""Put the subject of a frame in front of a *place*: a new background that shows the sound's picture, such as a sea.
+"""Put the subject of a frame in front of a *place*: a replacement background that shows a sampled effect, such as a sea.
 
-Behind a close-up, a place is out of focus. As a *world* it is sharp, and the subject stands on its ground. Its *plate* is all
-that the camera would see without the subject. :mod:`.plates` and :mod:`.blaze` build plates, and then call
-:meth:`Place.show`.
+Behind a close-up, a place is out of focus. A *world* is a place that is in focus, with the subject standing on its ground. The
+*plate* is the image of a place without the subject. :mod:`.plates` and :mod:`.blaze` build plates, then call :meth:`Place.show`.
 """
 
 from dataclasses import dataclass
@@ -43,22 +42,22 @@ from soundini.scene.subject import (
 
 _DEFOCUSED_SIDE = 480  # longer side of the plate behind a close-up, in pixels
 _WORLD_SIDE = 960
-_DEFOCUS_RADIUS = 0.0072  # of the lens's disc, in longer sides of the frame
-_BOKEH_GAIN = 5.0  # restores the light that a camera has cut off from highlights
+_DEFOCUS_RADIUS = 0.0072  # radius of the defocus disc, relative to the frame's longer side
+_BOKEH_GAIN = 5.0  # restores the brightness of clipped highlights
 _FACE_LIMITS = (0.78, 1.12, 0.045)
-"""Least and largest gain on a close-up's brightness, and its largest colour cast. Beyond these, a face turns grey."""
+"""Minimum and maximum gain on a close-up's brightness, and its maximum colour cast. Beyond these, a face turns grey."""
 _BODY_LIMITS = (0.55, 1.15, 0.22)  # the same for the subject of a world
 _RELIGHT_EXPONENT = 0.3  # the subject's gain is the background's change of light to this power
-_HIGHLIGHT_EXPONENT = 1.5  # its highlights take that gain once more, to this power
-_SATURATION_EXPONENT = 1.2  # its saturation takes that gain to this power
-_TABLE_EXPONENT = 2.5  # so does its table, which may get darker than a face
+_HIGHLIGHT_EXPONENT = 1.5  # highlights are multiplied again by the gain to this power
+_SATURATION_EXPONENT = 1.2  # saturation is multiplied by the gain to this power
+_TABLE_EXPONENT = 2.5  # exponent on the gain for a table, which may get darker than a face
 _DAYLIGHT = 0.45  # mean brightness of a world by day
-_SUBJECT_MARGIN = 0.07  # of background that cleans the subject's edge, in longer sides of the frame
+_SUBJECT_MARGIN = 0.07  # background used to clean the subject's edge, in longer frame sides
 _LEDGE_REACH = 0.18
-"""Frame heights above a ledge from which the end of a body counts as hidden. Higher up, it is a chin or a hand."""
-_WAVE_SHIFT = 0.12  # share of its distance from the waterline by which a wave moves a reflection
+"""A body that ends within this many frame heights above a ledge is assumed to be occluded. A higher end is a chin or a hand."""
+_WAVE_SHIFT = 0.12  # shift of a reflection by waves, relative to its distance from the waterline
 _LIGHT_WRAP = 0.3  # share of the plate's light that wraps around the subject's outline
-_OWN_LIGHT_BY_FIRE = 0.8  # share of its own light that a subject keeps in front of flames
+_OWN_LIGHT_BY_FIRE = 0.8  # fraction of its original light that a subject keeps near flames
 _FIRELIGHT_ALL_OVER = 0.8
 _FIRELIGHT_ON_EDGES = 0.9
 
@@ -69,7 +68,7 @@ class Place:
 
     Args:
         scenery: the sky and the far land of the whole shot.
-        floor: what the ground is made of, if the sound's picture is not the ground.
+        floor: the ground's texture, used unless the sampled effect is itself the ground.
     """
 
     at: CuedFrame
@@ -105,12 +104,12 @@ class Place:
         return cv2.resize(field, self.size[::-1], interpolation=cv2.INTER_CUBIC)
 
     def travel_at(self, row: float) -> float:
-        """Return how far the camera has moved the ground on some row to the right."""
+        """Return how far camera motion has shifted the ground at ``row`` to the right."""
         across = self.vantage.plane(self.at.number_in_shot)[0]
         return -float(across @ (0, row, 1) / across[0])
 
     def plants(self) -> np.ndarray:
-        """Return the floor as plants in plain light, at the size of the plate."""
+        """Render the floor as unlit plants, at the size of the plate."""
         return self._padded_to_top(self.floor.as_plants(*self._ground_plane))
 
     def bare_ground(self) -> tuple[np.ndarray, np.ndarray]:
@@ -140,7 +139,7 @@ class Place:
         """Return the frame with the subject in front of a plate, and in the plate's light.
 
         Args:
-            cover: how far the place has replaced the old background, 0 to 1. In between, that background loses its focus.
+            cover: the transition from the old background (0) to the place (1). In between, the old background is blurred.
             sunk: the alpha of the subject's parts that the plate's ground hides.
             foreground: premultiplied RGBA of flames in front of the subject.
         """
@@ -172,12 +171,12 @@ class Place:
     def _subject_gain(self, plate: np.ndarray, background: np.ndarray) -> np.ndarray:
         """Return the gain on the subject's colours, by the mean colours of the plate and of the filmed ``background``."""
         old = np.average(self.small[::4, ::4], (0, 1), background[::4, ::4])
-        if self.staging.is_world:  # a white wall does not light a subject better than the day does
+        if self.staging.is_world:  # a white wall gives a subject no more light than daylight does
             old *= min(1, _DAYLIGHT / (old.mean() + 1e-6))
         change = _RELIGHT_EXPONENT * np.log((np.array(cv2.mean(plate))[:3] + 0.05) / (old + 0.05))
-        least, most, hue = _BODY_LIMITS if self.staging.is_world else _FACE_LIMITS
+        low, high, hue = _BODY_LIMITS if self.staging.is_world else _FACE_LIMITS
         cast = hue * np.tanh(0.5 * (change - change.mean()) / hue)
-        return (np.exp(change.mean()).clip(least, most) * np.exp(cast)).astype(np.float32)
+        return (np.exp(change.mean()).clip(low, high) * np.exp(cast)).astype(np.float32)
 
     def _relit_subject(
         self,
@@ -265,7 +264,7 @@ class Place:
 
 
 def _ledge_alpha(scene: Scene, subject: np.ndarray, row: float) -> np.ndarray:
-    """Return the alpha of what hides the subject's lower end: a strip along the frame's bottom, and all below its body."""
+    """Return the alpha of what occludes the subject's lower end: a strip at the frame's bottom, and the area below the body."""
     if row >= 1:
         return np.zeros_like(subject)
     body = scene.coarse(subject)
@@ -286,7 +285,7 @@ def _defocused(plate: np.ndarray) -> np.ndarray:
 
 
 def _without_sunlight(subject: np.ndarray, gain: np.ndarray) -> np.ndarray:
-    """Take the highlights and some colour from a subject that has lost light. Its shadows stay, or it would drown."""
+    """Dim the highlights and the saturation of a darkened subject. Its shadows are left alone, or it would turn black."""
     dim = np.minimum(gain, 1)
     dimmed = cv2.transform(subject, np.diag(dim**_HIGHLIGHT_EXPONENT))
     saturation = float(dim.max()) ** _SATURATION_EXPONENT
@@ -294,10 +293,10 @@ def _without_sunlight(subject: np.ndarray, gain: np.ndarray) -> np.ndarray:
 
 
 def _firelight(flames: np.ndarray, around: np.ndarray, size: float) -> list[np.ndarray]:
-    """Return the light of flames all over a subject, at a small size, and their light along its edges.
+    """Return the flames' overall light on a subject at low resolution, and their rim light.
 
     Args:
-        around: 1 less the subject's alpha, and ``size`` its height in frame heights.
+        around: 1 minus the subject's alpha. ``size`` is the subject's height in frame heights.
     """
     unit = size * len(flames)
     edges = 2 * blur(around, 0.012 * unit) + blur_widely(around, 0.05 * unit)

@@ -1,7 +1,7 @@
-"""A frame together with the placement of its shot: what every function that composites is given, under the name ``at``.
+"""A frame together with the placement of its edit. Every compositing function receives one, as the parameter ``at``.
 
-The *scene* of a frame is its image between any black bars, in floats, with its mattes. A *site* is where a fire or a bolt
-stands. The *cue sheet* holds the time, the camera's motion and the onsets of each frame.
+The *scene* of a frame is its image without black bars, in floats, with its mattes. A *site* is the position and size of a fire or
+a lightning bolt. The *cue sheet* holds the time, the camera's motion and the sound's onsets for each frame.
 """
 
 from dataclasses import dataclass, replace
@@ -49,7 +49,7 @@ class PlacedFrame:
     def scene(self) -> Scene:
         """The frame between its black bars, with the mask of the region as the matte."""
         frame, inside = self.frame.without_overlay(), self.stage.inside
-        # On a tabletop, the part "other" stays in front, so what the user added must not count as that part.
+        # On a tabletop, the class "other" stays in front of the edit, so areas that the user added need another label.
         on_table = frame.added is not None and self.placement.framing.kind == "tabletop"
         layers = frame.correct("building" if on_table else "other").layers()
         image = layers.picture
@@ -62,7 +62,7 @@ class PlacedFrame:
 
     @cached_property
     def remaining_light(self) -> np.ndarray:
-        """The share of each channel's light that earlier passes have left. A night leaves little."""
+        """The fraction of each channel's brightness left after the edits of earlier sounds. It is low after a night effect."""
         source, filmed = (
             np.array(cv2.mean(x[::4, ::4])[:3], np.float32) + 1
             for x in (self.frame.source, self.frame.seen.picture)
@@ -121,7 +121,7 @@ class PlacedFrame:
 
         Args:
             allowed: above 0 where pixels may change; None for everywhere.
-            alpha: how far the edit covers the footage. Light that only falls on the footage does not count.
+            alpha: the edit's opacity over the footage. It is 0 where the footage is only relit.
         """
         source = self.stage.inside(self.frame.source)
         edited, levels = source.copy(), cv2.convertScaleAbs(cv2.max(image, 0), alpha=255)

@@ -1,7 +1,7 @@
-"""Build the plate of a place whose ground, sky or wall is the sound's sampled picture, such as a sea, a storm or planks.
+"""Build the plate of a place whose ground, sky or wall is a sampled image (``picture``), such as a sea, a storm or planks.
 
-A *place* replaces the background, and its *plate* is that background without the subject; see :mod:`.place`. Most functions
-here return a plate, and the alpha of the subject's parts that have sunk into its ground.
+A *place* replaces the background, and its *plate* is that background without the subject; see :mod:`.place`. Most functions here
+return a plate, and the alpha of the subject's parts that have sunk into its ground.
 """
 
 import cv2
@@ -28,22 +28,22 @@ from soundini.sound.hearing.looks import floods, is_water
 from soundini.sound.hearing.table import Look
 
 _SEAM_WIDTH = 0.14
-"""Share of an image's width over which its ends are joined, so a pan finds no edge."""
+"""Fraction of an image's width over which its two ends are cross-faded, so that a pan reveals no edge."""
 _CAST_EXPONENT = 0.2  # a place takes the footage's colour cast to this power
-_REPLACED_CHANGE = (6, 18)  # grey levels between which another sound's sky counts as present
-_DEPTH_IN_WATER = (0.09, 0.15)  # to which figures sink in calm and in rough water, in their heights
+_REPLACED_CHANGE = (6, 18)  # change in grey levels, from the filmed sky to another sound's sky
+_DEPTH_IN_WATER = (0.09, 0.15)  # sinking depth in calm and in rough water, in figure heights
 _DEPTH_IN_PLANTS = 0.07
 _DEPTH_ON_FLAT = 0.012
 _WATER_GLOSS = (0.75, 0.5)  # strength of reflections in calm and in rough water
 _STONE_GLOSS = (0.22, 0.88)  # the same on wet stone and in a pool
 _WET_STONE = np.array((0.2, 0.2, 0.17), np.float32)
 _HAZE_OPACITY = 0.38  # at the horizon
-_HAZE_FALLOFF = 0.06  # frame heights below the horizon at which the haze falls to a third
-_BANK_TINT = np.array((0.55, 0.68, 0.45), np.float32)  # of water that reflects its banks
+_HAZE_FALLOFF = 0.06  # decay length of the haze below the horizon, in frame heights
+_BANK_TINT = np.array((0.55, 0.68, 0.45), np.float32)  # tint of water that reflects its banks
 
 
 def show_surface(place: Place, tiling: Tiling) -> Frame:
-    """Return the frame with a place that shows the sound's picture."""
+    """Return the frame with its background replaced by a place that shows the sampled image in ``tiling``."""
     assert isinstance(tiling.tile, Projection)
     picture, sunk = tiling.tile.sharp[..., :3], None
     if place.staging.part == "ground":
@@ -97,13 +97,13 @@ def _with_land_below(place: Place, sky: np.ndarray, look: Look) -> tuple[np.ndar
     light = np.quantile(sky[::4, ::4], 0.6, (0, 1)).astype(np.float32)
     glow = (1.35 * light + 0.1).clip(0, 1)
     sky = blend(sky, glow, 0.55 * np.exp(below.clip(max=0) / 0.11))
-    # At its rim, the land holds some of the day's sky with which it was sampled.
+    # Erode the land, because its edge contains some of the daytime sky that it was sampled with.
     hills = cv2.erode(far.land, np.ones((3, 1))) * far.land
     cover = np.maximum(hills, smoothstep(below, -0.004, 0))
 
     def with_land(ground: np.ndarray) -> np.ndarray:
         land = blend(ground, far.picture, far.banks)
-        # Take some of its colour, and give it the sky's light.
+        # Desaturate the land, and give it the sky's light.
         land = cv2.transform(land, (1.4 * light + 0.14)[:, None] * lerp(LUMA, np.eye(3), 0.55))
         haze = 0.3 * np.exp(-np.abs(below) / _HAZE_FALLOFF)
         return blend(sky, blend(land, 0.6 * glow, haze), cover)
@@ -164,8 +164,8 @@ def _in_water(place: Place, plate: np.ndarray, tiling: Tiling) -> tuple[np.ndarr
 
 def _sunk_alpha(place: Place, depth: np.ndarray) -> np.ndarray:
     """Return the alpha of the figures' parts that are less than ``depth`` of their heights above the ground."""
-    whole = dry_alpha(place.standing, np.full_like(depth, -9))
-    return (1 - (dry_alpha(place.standing, depth) + 1e-4) / (whole + 1e-4)).clip(0, 1)
+    figures_alpha = dry_alpha(place.standing, np.full_like(depth, -9))
+    return (1 - (dry_alpha(place.standing, depth) + 1e-4) / (figures_alpha + 1e-4)).clip(0, 1)
 
 
 def _with_earlier_sky(place: Place, plate: np.ndarray, sky: np.ndarray) -> np.ndarray:
@@ -186,7 +186,7 @@ def _relief(light: np.ndarray) -> np.ndarray:
 
 
 def free_column(at: CuedFrame, staging: Staging) -> float:
-    """Return where in the sampled picture of a place a bolt is farthest from the subject, as a share of its width."""
+    """Return the column of a place's sampled image where lightning is farthest from the subject, as a fraction of the width."""
     occupied = at.scene.coarse_parts(*LIVING).mean(0)
     columns = (np.arange(len(occupied)) + 0.5) / len(occupied)
     crowded = np.exp(-np.abs(np.subtract.outer(columns, columns)) / 0.08) @ occupied / len(occupied)

@@ -1,7 +1,7 @@
 """The *scenery* of a place: its sky and its far land, as one panorama for a whole shot.
 
 A *place* replaces the background of a shot; see :mod:`.place`. :mod:`.landscape` draws the panorama, and for a place that is in
-focus, the sampler refines that drawing once.
+focus, diffusion refines that drawing once.
 """
 
 from dataclasses import dataclass, replace
@@ -26,9 +26,9 @@ PHRASES: dict[Land, str] = {
 """The text that guides the sampling of each kind of land."""
 _RIVER_BELOW_HORIZON = 0.24  # how far a river's banks reach, in shorter sides of the frame
 _MARGIN_BELOW_HORIZON = 0.06  # the same for the other kinds of land
-_SKYLINE_HEIGHT = 0.24  # of the strip of hills below a sampled sky, in the same unit
-_SAMPLE_WEIGHT = 0.8  # of a sample against its drawing; the sample alone has burnt-out clouds
-_SKY_SMOOTHING = 0.75  # share of its finest detail that a sampled sky loses; guidance leaves specks
+_SKYLINE_HEIGHT = 0.24  # height of the strip of hills below a sampled sky, in the same unit
+_SAMPLE_WEIGHT = 0.8  # weight of the sampled image against the drawing; alone, its clouds clip
+_SKY_SMOOTHING = 0.75  # strength of the denoising of a sampled sky; guidance leaves specks
 
 
 @dataclass(frozen=True, eq=False)
@@ -38,9 +38,9 @@ class Scenery:
     Args:
         picture: its colours in [0, 1].
         land: the alpha of hills and trees.
-        banks: the alpha of all but the open ground or water, so of the land and the sky.
+        banks: the alpha of hills, trees and sky, which is everything except the open ground or water.
         mirrored: how strongly open water reflects its banks.
-        extent: its left and top edge from the middle of the horizon, its width and its height, in frame heights.
+        extent: left, top, width and height in frame heights, with the origin at the middle of the horizon.
     """
 
     picture: np.ndarray
@@ -53,10 +53,10 @@ class Scenery:
     def drawn(
         cls, look: Look, vantage: Vantage, size: tuple[int, int], seed: int, *, is_sky: bool
     ) -> Self:
-        """Draw all that the camera will see in its shot.
+        """Draw the part of the panorama that the camera sees during its shot.
 
         Args:
-            is_sky: whether the sound is shown in the sky, so that the scenery is only the land below it.
+            is_sky: whether the sound's effect is the sky, so that the scenery is only the land below it.
         """
         kind, side = land_of(look, is_sky=is_sky), min(vantage.aspect, 1)
         left, top, width, height = extent = extent_of(kind, vantage)
@@ -75,7 +75,7 @@ class Scenery:
         return replace(self, picture=blend(sample, smooth, _SKY_SMOOTHING * sky))
 
     def in_view(self, vantage: Vantage, frame: int, size: tuple[int, int]) -> Self:
-        """Return the scenery as one frame of the shot sees it, at some height and width. Below it is open ground."""
+        """Return the scenery as seen in one frame of the shot, at the height and width ``size``. The mattes are 0 below it."""
         left, top, width, height = self.extent
         across, down = np.divide(self.land.shape[::-1], (width, height))
         x, y = vantage.aspect / 2 + vantage.turns[frame] + left, vantage.horizons[frame] + top

@@ -20,8 +20,8 @@ from soundini.rendering.compositing.stream import Frame
 from soundini.rendering.placement.sites import Site
 from soundini.scene.subject import things_alpha
 
-_MAX_HOLE_AREA = 0.015  # share of the frame from which a gap in a figure is taken to be real
-_GROWTH_SECONDS = 0.05  # in which a sprite gets two thirds of the way to a new size
+_MAX_HOLE_AREA = 0.015  # largest hole in a figure's matte that is filled, as a share of the frame
+_GROWTH_SECONDS = 0.05  # time constant with which a sprite approaches a new size
 
 
 @dataclass(eq=False)
@@ -53,9 +53,9 @@ class Sprites:
     """All sprites of one frame.
 
     Args:
-        active: with the largest fire, or the newest cloud, first.
-        count: of all sprites that were spawned so far.
-        headroom: see :meth:`~soundini.rendering.placement.placement.Placement.find_headroom`; None until it is measured.
+        active: the current sprites, with the largest fire or the newest cloud first.
+        count: the number of sprites that were spawned so far.
+        headroom: the factor on the flames' height that keeps the subject visible; None until it is measured.
     """
 
     frame: int = 0
@@ -98,7 +98,7 @@ class Element(Protocol):
         ...
 
     def extent(self, at: CuedFrame, sprite: Sprite) -> Spot:
-        """Return the rectangle around a sprite, by the middle of its lower edge."""
+        """Return the rectangle around a sprite, anchored at the middle of its lower edge."""
         ...
 
     def layer(self, at: CuedFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
@@ -110,7 +110,7 @@ class SpriteCompositor:
     """Composites the sprites of one element into successive frames. Each frame is tracked once.
 
     Args:
-        leeway: frame heights by which a figure's feet may be above a site, while the figure still counts as in front.
+        leeway: tolerance in frame heights. A figure whose feet are at most this far above a site is still put in front of it.
     """
 
     def __init__(self, element: Element, leeway: float = 0) -> None:
@@ -161,7 +161,7 @@ class SpriteCompositor:
 
 
 def _occlusion_with_leeway(at: CuedFrame, site: Site, leeway: float) -> np.ndarray:
-    """Return the alpha of what hides a site. Only figures get the leeway, because things do not come forward."""
+    """Return the alpha of what occludes a site. Only figures get the leeway, because static objects do not come forward."""
     occlusion = at.occlusion_at(site)
     if not leeway:
         return occlusion
@@ -170,7 +170,7 @@ def _occlusion_with_leeway(at: CuedFrame, site: Site, leeway: float) -> np.ndarr
 
 
 def _with_riders(in_front: np.ndarray, figures: np.ndarray) -> np.ndarray:
-    """Bring to the front all figures that touch one in front. A rider's feet are high up, although the horse is near."""
+    """Add to ``in_front`` all figures that touch a figure in front. A rider's feet are high up, although the horse is near."""
     touching = cv2.dilate((figures > 0.3).view(np.uint8), np.ones((5, 5)))
     labels = cv2.connectedComponents(touching)[1].astype(np.intp)
     nearest = np.zeros(labels.max() + 1, np.float32)

@@ -1,7 +1,7 @@
-"""Stand figures on the new ground of a world: how deep they sink into it, their shadows, and their reflections.
+"""Stand figures on the ground of a replaced background: how deep they sink into it, their shadows, and their reflections.
 
-A *world* replaces all but the subject; see :mod:`.place`. There the filmed ground is gone, so all is derived from each
-figure's matte. Lengths are in heights of the figure.
+The filmed ground is gone there (see :mod:`.place`), so everything is derived from each figure's matte. Lengths are in figure
+heights. The *waterline* is the row at which water, or grass, begins to hide a figure.
 """
 
 from collections.abc import Sequence
@@ -15,16 +15,16 @@ from soundini.base.pixels import blur, box_above, scale, smoothstep
 from soundini.base.resize import shrink
 from soundini.scene.figures import Figure
 
-_MAX_STRIDE = 0.13  # how far a farther foot may stand above the nearest
-_MAX_SLOPE = 0.3  # of the line between the feet
+_MAX_STRIDE = 0.13  # maximum height of the farther foot above the nearer one
+_MAX_SLOPE = 0.3  # maximum slope of the ground line between the feet
 _SOFTNESS = 0.008  # half the width of a waterline
 _MAX_FOOT_WIDTH = 0.12  # if a figure is wider at the frame's bottom, more than a foot is cut off
-_SHADOW_LENGTH = 0.2  # towards the camera
-_SHADOW_SHEAR = 2.2  # how much farther a shadow reaches to the right
+_SHADOW_LENGTH = 0.2  # length of a cast shadow towards the camera
+_SHADOW_SHEAR = 2.2  # sideways shift of a cast shadow per unit of its length
 _CAST_SHADOW_OPACITY = 0.5
 _CONTACT_SHADOW_OPACITY = 0.55
-_MARGIN = 0.7  # beside a figure, beyond which neither its shadow nor its reflection reaches
-_REFLECTION_FALLOFF = 0.55  # distance over which a reflection falls to a third
+_MARGIN = 0.7  # maximum sideways reach of a figure's shadow and reflection
+_REFLECTION_FALLOFF = 0.55  # decay length of a reflection's opacity
 
 
 @dataclass(frozen=True, eq=False)
@@ -33,8 +33,8 @@ class StandingFigure:
 
     Args:
         box: the part of the frame that the figure, its shadow and its reflection can reach.
-        alpha: within that box.
-        ground: the row of the box on which each column stands. It lies below a figure that jumps.
+        alpha: the figure's matte within that box.
+        ground: the ground's row in the box, per column. It lies below the feet of a figure that jumps.
         height: from the figure's highest row to its lowest.
     """
 
@@ -45,7 +45,7 @@ class StandingFigure:
 
     @classmethod
     def of(cls, figure: Figure, size: tuple[int, int]) -> Self | None:
-        """Measure a figure at some height and width. Return None if no pixel of it is opaque at that size."""
+        """Measure a figure at the height and width ``size``. Return None if it has no opaque pixel at that size."""
         alpha = shrink(figure.alpha, (size[1], size[0]))
         solid, (rows, columns) = alpha > 0.5, size
         if (tight := box_above(alpha, 0)) is None or not solid.any():
@@ -91,7 +91,7 @@ def dry_alpha(standing: Sequence[StandingFigure], depth: np.ndarray) -> np.ndarr
 def shadows_of(
     standing: Sequence[StandingFigure], depth: float, size: tuple[int, int]
 ) -> np.ndarray:
-    """Return the share of its light that the ground loses in the figures' shadows."""
+    """Return the fraction by which the figures' shadows darken the ground, per pixel."""
     shade = np.zeros(size, np.float32)
     for each in standing:
         below = each.below(depth)

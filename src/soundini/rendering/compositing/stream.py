@@ -1,7 +1,7 @@
 """The stream of frames that passes through an edit, with progress events between them.
 
-Each sound edits the frames in a *pass*, and hands them to the next pass. What the user has *kept* stays in front of the edit.
-An *overlay* is a kept caption or logo, which is no part of the filmed scene.
+Each sound edits the frames in a *pass*, and hands them to the next pass. The user can *keep* objects in front of the edit. An
+*overlay* is a kept caption or logo, which is not part of the filmed scene.
 """
 
 import time
@@ -23,16 +23,16 @@ from soundini.scene.overlay import Overlay
 from soundini.scene.parts import FOREGROUND, total_share
 
 _FREE_MEMORY_EVERY = 16
-"""Frames after which free memory goes back to the system. Each thread has a heap, and their gaps add up."""
+"""Interval in frames at which freed memory is returned to the system. Each thread has its own heap, so fragmentation adds up."""
 
 
 @dataclass(frozen=True, eq=False)
 class Drawn:
-    """A record of how earlier passes drew a frame, so that a later pass can draw below their light.
+    """A record of how earlier passes drew a frame, so that they can be redrawn over a later pass that belongs on a lower layer.
 
     Args:
         base: the image that they drew into.
-        passes: for each, a function that starts its drawing again.
+        passes: for each pass, a function that restarts its drawing.
         top: the highest layer that they drew.
         result: the image that they made.
     """
@@ -48,14 +48,14 @@ class Frame:
     """A frame on its way through the pass of one sound.
 
     Args:
-        source: what the pass was given, which is the result of the pass before.
+        source: the input of this pass, which is the result of the previous pass.
         mask: the region of the pass.
-        seen: the frame as it was filmed, with its mattes. All measurements use this.
+        seen: the unedited frame with its mattes. All measurements use this.
         front: the alpha of what stands in front of the whole edit, if anything does.
-        waders: the alpha of each kept thing that stands in water, between the black bars. ``front`` lacks their feet.
+        waders: the alpha of each kept object that stands in water, without black bars. ``front`` excludes their feet.
         overlay: the kept captions and logos, if there are any. ``front`` includes their opaque part.
-        added: the matte of what the user has added to the region, between the black bars.
-        hidden: how far the passes so far cover the footage, if they do. An exported layer is at least so opaque.
+        added: the matte of the areas that the user added to the region, without black bars.
+        hidden: the combined opacity of all passes so far over the footage, or None. It is the minimum alpha of an exported layer.
 
     Shape:
         ``source``, ``edited``: ``uint8 [H, W, 3]``; ``mask``, ``front``, ``hidden``: ``float32 [H, W]`` in [0, 1].
@@ -100,7 +100,7 @@ class Frame:
         return replace(self, source=source, mask=mask, seen=seen, overlay=None)
 
     def correct(self, part: str) -> Seen:
-        """Return ``seen`` with the user's corrections in its mattes: ``added`` becomes ``part``, and each wader a figure."""
+        """Return ``seen`` with the user's corrections in its mattes: ``added`` is labelled ``part``, and waders as figures."""
         mattes = self.seen.mattes
         assert mattes is not None
         if self.added is not None:
@@ -132,7 +132,7 @@ def edit_in_threads(
     """Edit ``count`` frames in other threads, while the next ones are read and the last ones written.
 
     Args:
-        begin: is called with each frame and its index, in their order, and returns the work that any thread can do.
+        begin: called in order with each frame and its index. It returns a function that finishes the frame in any thread.
         spent: is called with the seconds that each frame takes.
     """
     pending: deque[Future[Frame]] = deque()
@@ -154,7 +154,7 @@ def edit_in_threads(
 
 
 def figures_of(frame: Frame) -> np.ndarray:
-    """Return the coarse share of people, animals and vehicles at the size of a frame, or zeros if it was not parsed."""
+    """Return a coarse matte of people, animals and vehicles at the size of a frame, or zeros if the frame was not parsed."""
     if frame.seen.mattes is None:
         return np.zeros_like(frame.mask)
     return frame.seen.in_frame(total_share(frame.seen.mattes.parts, *FOREGROUND))

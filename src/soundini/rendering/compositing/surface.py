@@ -1,10 +1,10 @@
 """Composite a texture onto a surface of the scene, such as its ground or its sky, in perspective and in the scene's light.
 
-The texture is a ready material's tile, or a sound's sampled picture, such as a sea. :func:`begin_surface` chooses among five
-renderers: a solid material, small things such as flowers, a sky, puddles, and deep water.
+The texture is a material's tile, or a sampled image, such as a sea. :func:`begin_surface` chooses among five renderers: a solid
+material, small things such as flowers, a sky, puddles, and deep water.
 
-Each texel has an *order* in which it appears as the sound grows, see :func:`.tiles.reveal`. A surface *rises* from the bottom
-of a frame that shows too little ground. An edit *spills* if it may reach beyond its region.
+Each texel has an *order* in which it appears as the sound grows, see :func:`.tiles.reveal`. A surface *rises* from the bottom of
+a frame that shows too little ground. An edit *spills* if it may reach beyond its region.
 """
 
 import math
@@ -48,44 +48,44 @@ from soundini.sound.hearing.table import Look
 from soundini.sound.track.dynamics import LASTING
 
 # Solid materials
-_SPILL_DISTANCE = 0.22  # over which light spills from a region, in longer sides of the frame
+_SPILL_DISTANCE = 0.22  # reach of a region's light, relative to the frame's longer side
 _SPILL_STRENGTH = 0.73  # how much that light changes the surroundings, 0 to 1
 _SPILL_GAIN_RANGE = (0.4, 1.5)
 
 # Water
 ROUGHENING_LEVELS = (0.33, 0.88)  # levels of the sound between which calm water turns rough
-_WATER_DEPTH = (0.055, 0.075)  # calm and rough, at the lowest row, in frame heights
+_WATER_DEPTH = (0.055, 0.075)  # depth of calm and rough water at the bottom, in frame heights
 _WATER_GLOSS = (0.42, 0.2)  # strength of the reflections, calm and rough
-_WET_WALL_DARKENING = 0.2  # just above water that rises through a room
-_NIGHT_EXPONENT = 0.4  # water dims by a night's light to this power, or it would stay turquoise
+_WET_WALL_DARKENING = 0.2  # darkening just above water that rises through a room
+_NIGHT_EXPONENT = 0.4  # exponent on a night effect's dimming of water, or it would stay turquoise
 _WET_GROUND_BRIGHTNESS = 0.62
-_RIPPLE_CONTRAST = (0.3, 0.6)  # of puddles, in soft and in loud rain
+_RIPPLE_CONTRAST = (0.3, 0.6)  # contrast of ripples in puddles, in soft and in loud rain
 _RIPPLE_SIZE = 25  # in pixels of a frame that is 540 high
 
 # Skies
 SKY_BRIGHTNESS = (1.6, 0.85)  # for a quiet and for a loud sound
-_LAND_DARKENING = 0.7  # share of a sky's darkening that the land takes
-_CLOUD_DESATURATION = 0.6  # of low clouds, whose colour would stain a room
+_LAND_DARKENING = 0.7  # fraction of a sky's darkening that is also applied to the land
+_CLOUD_DESATURATION = 0.6  # desaturation of low clouds, whose colour would tint a room
 _SKY_HUE_EXPONENT = 0.15  # the land takes a soft sky's hue to this power
 _KEY_LIGHT = np.array([1.02, 1.03, 1.06], np.float32)
 _FLASH_LIGHT = np.array([1.08, 1.12, 1.22], np.float32)
-_BOLT_BRIGHTNESS = (0.5, 0.8)  # between which a pixel of a storm comes to count as lightning
-_OLD_SKY_TOLERANCE = 0.3  # difference up to which a colour holds some of the old sky's
-_OLD_SKY_DISTANCE = 0.03  # how far from its matte the old sky is sought, in longer sides
+_BOLT_BRIGHTNESS = (0.5, 0.8)  # across this range, a storm's pixel goes from cloud to lightning
+_OLD_SKY_TOLERANCE = 0.3  # maximum colour distance at which a pixel is treated as partly old sky
+_OLD_SKY_DISTANCE = 0.03  # search radius around the sky's matte, in longer frame sides
 
 # Meadows, leaves and other small things
-_FOOT_DEPTH = (0.008, 0.07)  # of the nearest feet among flat things and plants, in frame heights
+_FOOT_DEPTH = (0.008, 0.07)  # depth of near feet in flat things and in plants, in frame heights
 _CONTACT_SHADOW_OPACITY = 0.45
-_THINNING_EXPONENT = 0.65  # on the share of things shown; without it, a half would show few
+_THINNING_EXPONENT = 0.65  # exponent on ``Tiling.share``; without it, 0.5 would show too few things
 _CLOSED_COVER = 0.8
-"""From which a meadow has no bare patch; a single one looks like a hole in the matte."""
-_BLADE_LENGTH = 0.06  # of the grass that hides a foot, in frame heights
-_SATURATION = (0.7, 1.0)  # that sampled things keep in a grey scene, and in a colourful one
+"""Value of ``Tiling.cover`` at which a meadow has no bare patches left. A single patch would look like a hole in the matte."""
+_BLADE_LENGTH = 0.06  # length of the grass that hides a foot, in frame heights
+_SATURATION = (0.7, 1.0)  # factor on the saturation of things in a grey and in a colourful scene
 
 # The scene's light on a surface
 _HAZE_OPACITY = 0.3  # at the far edge of the ground
 _SHADING_EXPONENT = 0.5  # water takes the old ground's brightness to this power
-_CAST_SHADOW_BOOST = 0.8  # share by which a deep shadow shows more strongly than a stain
+_CAST_SHADOW_BOOST = 0.8  # extra contrast of deep shadows, relative to faint stains
 _BRIGHTNESS_FLOOR = 0.25  # added to the scene's brightness, so that a surface can be seen at night
 
 
@@ -96,11 +96,11 @@ class Tiling:
     Args:
         flowing: how far the texture has moved by itself.
         cover: how much of the region is covered, 0 to 1. Bright texels come first.
-        level: the loudness, by which water is rough and a sky dark.
-        glow: how far the texture shines by itself, whatever the light of the scene.
+        level: the loudness, which makes water rougher and a sky darker.
+        glow: how self-luminous the texture is, 0 to 1. A glowing texture ignores the scene's light.
         foams: whether water is deep enough to hide feet at any distance, and breaks on what stands in it.
-        flash: how far lightning lights a scene without a sky, 0 to 1.
-        share: of the flowers that a meadow keeps, or of the height that rising water keeps.
+        flash: the strength of a lightning flash in a scene without a sky, 0 to 1.
+        share: the fraction of a meadow's flowers, or of rising water's height, that is shown.
     """
 
     tile: Tile | Projection
@@ -115,7 +115,7 @@ class Tiling:
 
     @property
     def is_still_or_soft(self) -> bool:
-        """Whether it is a sampled picture of small things, such as a meadow, or a soft one, such as a sunrise."""
+        """Whether the texture is a sampled image of small things, such as a meadow, or of a soft sky, such as a sunrise."""
         return isinstance(self.tile, Projection) and self.look.treatment in LASTING
 
 
@@ -265,7 +265,7 @@ def _render_sky(
             light_subject(image, scene, scene.matte, _KEY_LIGHT, darkness, 0)
     alpha = tiling.cover * scene.matte
     if not lacks_sky:
-        # A soft sky stays half shown for long, and its bright parts alone would look solarised.
+        # Cross-fade a soft sky. It stays half revealed for long, and its bright parts alone would look solarised.
         alpha = alpha if tiling.is_still_or_soft else reveal(order, alpha)
         image = _recolour_missed_sky(scene, image, sky, tiling.cover * spills)
     if is_backdrop:
@@ -278,7 +278,7 @@ def _render_sky(
 
 
 def darken_storm(sky: np.ndarray, at: PlacedFrame, tiling: Tiling) -> np.ndarray:
-    """Give the clouds of a storm the darkness that an earlier pass has brought. A bolt stays white, and lights them."""
+    """Darken a storm's clouds as much as earlier sounds have darkened the frame. Lightning stays white, and lights the clouds."""
     if tiling.look.treatment != "thunderstorm" or at.frame.source is at.frame.seen.picture:
         return sky
     lit = np.maximum(smoothstep(grey(sky), *_BOLT_BRIGHTNESS), np.float32(0.6 * tiling.flash))
@@ -389,7 +389,7 @@ def _mean_brightness(source: np.ndarray, mask: np.ndarray, step: int) -> float:
 
 
 def _spill(mask: np.ndarray) -> np.ndarray:
-    """Spread a small mask smoothly over its surroundings, at most 1."""
+    """Return the falloff of the light around a low-resolution mask, from 0 to 1."""
     side = 1 + 2 * max(1, round(_SPILL_DISTANCE * max(mask.shape) / 2))
     for _ in range(3):
         mask = cv2.blur(mask, (side, side), borderType=cv2.BORDER_REPLICATE)
@@ -415,7 +415,7 @@ def _add_reflection(
     waves = np.ascontiguousarray(light[:, :: scene.layers.step])
     waves = near * (waves - cv2.blur(waves, (1, round(20 * scene.unit) | 1)))
     first = (basin.first + dry_rows) / scene.size[0]
-    # Rounding takes black below 0, and the foam would spread that NaN to a block.
+    # Rounding can make black negative. Its square root would be NaN, which the foam's blur would spread.
     mirrored = sample_reflection(np.sqrt(image.clip(0)), first, 0.5 * waves, 0.25 * waves)
     mean = float(np.average(light[::4, ::4], weights=cover[dry_rows::4, ::4] + 1e-6))
     without_foam = smoothstep(light - mean, 0.35, 0.1)
@@ -433,7 +433,7 @@ def _relight(
 
     Args:
         sky: the colour of the daylight.
-        shading: the exponent of the old surface's brightness in that of the new.
+        shading: the exponent with which the old surface's brightness modulates the new surface.
     """
     brightness, light = min(_BRIGHTNESS_FLOOR + scene.brightness, 1), sunlight(sky)
     size = scene.grid_size(SPACING)
@@ -454,7 +454,7 @@ def _relight(
 
 
 def _extrapolate(values: np.ndarray, weight: np.ndarray) -> np.ndarray:
-    """Extend a coarse field or image smoothly from where its weight is 1 over the rest."""
+    """Inpaint a low-resolution field or image smoothly where its weight is below 1."""
     weight = weight if values.ndim == 2 else cv2.merge([weight] * 3)
     sigma = 0.05 * max(weight.shape)
     around = blur(values * (weight + 1e-6), sigma) / blur(weight + 1e-6, sigma)
@@ -464,7 +464,7 @@ def _extrapolate(values: np.ndarray, weight: np.ndarray) -> np.ndarray:
 def _recolour_missed_sky(
     scene: Scene, relit: np.ndarray, sky: np.ndarray, amount: float
 ) -> np.ndarray:
-    """Give the colour of a new sky to what the matte has missed of the old one, such as the gaps between twigs.
+    """Recolour the parts of the old sky that the matte has missed, such as the gaps between twigs, to match the new sky.
 
     Args:
         relit: the scene in its new light.

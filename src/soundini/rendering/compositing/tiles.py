@@ -1,6 +1,6 @@
-"""Turn an image into a tile that repeats without a seam, and look up the tile's texels on a plane in perspective.
+"""Turn an image into a seamless tile, and sample the tile on a plane in perspective.
 
-Each texel has an *order* from 1 to 0, in which it appears as a material spreads. Bright texels come first.
+Each texel has an *order*, a priority from 0 to 1: as a material spreads, high values appear first. Brighter texels are higher.
 """
 
 import math
@@ -16,18 +16,17 @@ from soundini.base.dnn import sigmoid
 from soundini.base.pixels import blend, blur, grey, lerp, patches, read, scale, smoothstep
 from soundini.sound.hearing.looks import Flowing
 
-MIN_PLANE_SCALE = 0.15
-"""Smallest scale of a plane, relative to its largest; tiles shrink no more."""
+MIN_PLANE_SCALE = 0.15  # minimum scale of distant tiles, relative to the plane's largest scale
 _SEAM_WIDTH = 0.125  # share of an image's side over which its opposite edges are joined
-_EVENING_OUT = 0.75  # share of its broadest changes that a tile loses; they would show the repeats
+_EVENING_OUT = 0.75  # fraction of the lowest frequencies removed; they would reveal the repeats
 _COARSE_SIDE = 96  # longer side in cells of the grid on which smooth fields are computed
 _PATCH_WAVES = ((0.9, 0.37, 0.13), (0.8, -0.11, 0.43), (0.5, 0.61, -0.47), (0.4, 0.59, 0.73))
-"""Waves whose sum divides a surface into patches, so that no repeats show: an amplitude, and two frequencies per tile."""
-_PATCH_SHIFT = (0.755, 0.57)  # of the texture from one patch to the next, in tiles
-_DETAIL_SCALE = 2  # times by which the second layer of a magnified texture is finer
+"""Sine waves whose sum divides a surface into patches, to hide repeats. Each is an amplitude and two frequencies per tile."""
+_PATCH_SHIFT = (0.755, 0.57)  # offset of the texture from one patch to the next, in tiles
+_DETAIL_SCALE = 2  # frequency of a second texture layer, added when the texture is magnified
 _MAX_DETAIL_WEIGHT = 0.45
 _RIPPLES = ((1, 1.3, 3.1, 1), (0.3, -4.3, 6.7, 1.7), (1, 2.3, -1.9, 0.8), (0.3, 5.9, 4.7, 1.3))
-"""Waves that stir a moving material: an amplitude, two frequencies per tile, and one in time. Two act on each axis."""
+"""Sine waves that ripple a moving material, two per axis. Each is an amplitude, two frequencies per tile, and one in time."""
 _REVEAL_SOFTNESS = 0.6
 """Share of the strength's range over which one texel goes from bare to covered."""
 
@@ -39,8 +38,8 @@ class Tile:
     Args:
         sharp: red, green and blue in [0, 1], and the order.
         blurred: the same for distant parts of the plane.
-        fine: the ratio of the two in brightness, less 1.
-        light: the colour of the light that the texture gives off, in which its bright texels count most.
+        fine: the fine detail, as the brightness of ``sharp`` over that of ``blurred``, minus 1.
+        light: the colour that the texture casts on its surroundings, a mean that is weighted towards bright texels.
     """
 
     sharp: np.ndarray
@@ -76,7 +75,7 @@ class Projection:
 
     @classmethod
     def of(cls, colours: np.ndarray, box: Box) -> Projection:
-        """Take an image of any size, ``[h, w, 3]`` in [0, 1]."""
+        """Build a projection from an image of any size, ``[h, w, 3]`` in [0, 1]."""
         order = _order_of(cv2.blur(cv2.transform(colours, np.full((1, 3), 1 / 3)), (5, 5)))
         light = np.cbrt(np.asarray(cv2.mean(colours * colours * colours))[:3], dtype=np.float32)
         return cls(cv2.merge([colours, order]), light, box)
@@ -132,7 +131,7 @@ def coarse_grid(mask: np.ndarray) -> tuple[int, tuple[int, int]]:
 
 @lru_cache(maxsize=4)
 def _interpolation_matrix(cells: int, pixels: int) -> np.ndarray:
-    """Return the matrix that interpolates a grid from its first cell to its last. OpenCV's warping would take steps."""
+    """Return the matrix that linearly upsamples ``cells`` values to ``pixels``. OpenCV's warping would quantise the positions."""
     positions = np.linspace(0, cells - 1, pixels)[:, None]
     return np.maximum(1 - np.abs(positions - np.arange(cells)), 0).astype(np.float32)
 
@@ -143,7 +142,7 @@ def _read_texels(
     """Return the colours and the order of a tile, shifted in each patch. Where patches meet, the brighter texel wins.
 
     Args:
-        footprint: the tiles that one pixel spans.
+        footprint: the width of one pixel, in tiles.
     """
     side = len(tile.fine)
 
@@ -189,13 +188,13 @@ def _texture_coordinates(
     uv += ripples_of(fixed, flowing)
     patch = sum(_wave(uv, *wave, 0) for wave in _PATCH_WAVES)
     footprint = np.sqrt(np.square(np.gradient(uv, axis=(1, 2))).sum(1).max(0)) / step
-    # Whole tiles make no difference, and float32 would be too coarse after a long way.
+    # Subtract whole tiles, which changes nothing, so that float32 stays precise after long travel.
     near = uv - np.floor(uv.mean((1, 2), keepdims=True))
     return np.array([*near, patch, footprint], np.float32)
 
 
 def ripples_of(positions: np.ndarray, flowing: Flowing) -> np.ndarray:
-    """Return how far the ripples of a moving material displace some positions. Both are ``[2, ...]`` in tiles."""
+    """Return the displacement of ``positions`` by the ripples of a moving material. Both are ``[2, ...]`` in tiles."""
     waves = [
         _wave(positions, flowing.ripple * amplitude, along, across, speed * flowing.phase)
         for amplitude, along, across, speed in _RIPPLES
@@ -232,7 +231,7 @@ def remove_seam(image: np.ndarray) -> np.ndarray:
         head, tail = image[: len(ramp)], image[side:]
         lead = 4 * ramp * (1 - ramp) * blur(grey(head) - grey(tail), 1.5)
         share = smoothstep(ramp + lead, 0.3, 0.7)
-        # Broad colours change over all of the overlap.
+        # Blend the low frequencies across the whole overlap.
         joined = blend(tail, head, share) + scale(blur(head - tail, len(ramp) / 4), ramp - share)
         image = np.concatenate([joined, image[len(ramp) : side]]).swapaxes(0, 1).copy()
     return image

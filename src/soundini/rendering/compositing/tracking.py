@@ -20,17 +20,17 @@ from soundini.rendering.compositing.sprites import Sprite, Sprites
 from soundini.rendering.placement.sites import Site
 
 FALLBACK_SPRITE = Sprite(Site(0.3, 0.9, 0.3, 0.5, 0.9), age=0, size=1)
-"""The sprite that is sampled in a frame without a site, because the frames after it may have one."""
+"""Placeholder for a frame without a site. Such a frame is still sampled, because later frames may have a site."""
 _FLAME_HEIGHT_EXPONENT = 0.75  # flames grow with the sound's level to this power
-_SAME_FIRE_DISTANCE = 0.3  # frame heights that a site may leap and still be the same fire
-_CHARRING = 0.6  # share of its light that the ground loses below flames
+_SAME_FIRE_DISTANCE = 0.3  # maximum jump of a site within one fire's track, in frame heights
+_CHARRING = 0.6  # fraction by which the ground darkens below flames
 
 
 def track_fires(at: CuedFrame, sprites: Sprites, further: Sequence[Site]) -> None:
     """Move each fire to its nearest site. A new fire starts at a site without one, and a fire without a site fades out.
 
     Args:
-        further: the drawn fire's other sites on the ground. The placement gives only the foremost.
+        further: further sites on the ground, from the drawn fire effect. ``at.find_sites`` gives only the foremost.
     """
     size = at.level**_FLAME_HEIGHT_EXPONENT
     if sites := at.find_sites(fire):
@@ -57,7 +57,7 @@ def track_fires(at: CuedFrame, sprites: Sprites, further: Sequence[Site]) -> Non
 
 
 def track_explosions(at: CuedFrame, sprites: Sprites) -> None:
-    """Start a new cloud at every onset, at one site after the other. The clouds before it fade out."""
+    """Start a new cloud at every onset of the sound, cycling through the sites. Earlier clouds fade out."""
     cloud, size = next(iter(sprites.active), None), at.peak**0.5
     is_onset = cloud is None or at.age < cloud.age - 2 * float(at.cue.durations[0])
     if (is_onset or not at.placement.spills) and (sites := at.find_sites(explosion)):

@@ -1,1 +1,1 @@
-"""The cue sheet: what happens at each frame of an edit, worked out before anything is drawn or sampled."""
+"""The cue sheet: the strength and timing of effects in each frame, computed before anything is drawn or sampled."""

@@ -1,7 +1,7 @@
 """Measure the state of the music at each frame, for the effect ``music``: its onsets, bars, energy, drops and harmony.
 
-The beats and kicks come from a :class:`~soundini.sound.track.piece.Piece`. A *drop* is the moment at which the music comes back
-in full after a build-up. The *driver* is the sound that sets the strength of the effects, aligned with the frames.
+Beats and kick drums come from a :class:`~soundini.sound.track.piece.Piece`. A *drop* is the return of the full music after a
+build-up. An onset's *force* is its intensity from 0 to 1. ``driver`` is the sound that drives the effects, aligned to the frames.
 """
 
 from collections.abc import Sequence
@@ -19,20 +19,20 @@ from soundini.sound.track.align import CLEAR_BEAT, AlignedSound
 from soundini.sound.track.onsets import FLASH_GAP, least_strength
 from soundini.sound.track.piece import Piece
 
-ON_BEAT_SECONDS = 0.07  # within which a kick and a beat are one onset
-BEAT_FORCE = 0.45  # of a beat without a kick
-DOWNBEAT_FORCE = 0.75  # of the first beat of a bar
-SLOW_BAR_SECONDS = 5.0  # in music without a beat
-BUILD_SECONDS = 4.0  # before a drop
-ENERGY_SECONDS = 1.5  # over which the level is averaged
+ON_BEAT_SECONDS = 0.07  # maximum offset at which a kick and a beat are merged into one onset
+BEAT_FORCE = 0.45  # force of a beat without a kick
+DOWNBEAT_FORCE = 0.75  # force of the first beat of a bar
+SLOW_BAR_SECONDS = 5.0  # fallback length of a bar in music without a beat
+BUILD_SECONDS = 4.0  # length of the build-up before a drop
+ENERGY_SECONDS = 1.5  # window over which the level is averaged
 ENERGY_RANGE_DB = (-14.0, -2.0)  # levels at which the energy is 0 and 1
-NUMBERS_PER_SECOND = 8
+IDS_PER_SECOND = 8
 
 
 def music_along(
     driver: AlignedSound, times: np.ndarray, effects: Sequence[Effect], recipe: Recipe
 ) -> np.ndarray:
-    """Return a row for each frame, which :meth:`soundini.kit.music.Music.of` reads."""
+    """Return one row of music state per frame, in the layout that :meth:`soundini.kit.music.Music.of` reads."""
     if not any("music" in effect.needs for effect in effects):
         return np.zeros((len(times), 0))
     piece = driver.piece
@@ -43,7 +43,7 @@ def music_along(
     starts = times - times[0] - driver.config.offset
 
     def last_of(events: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-        """Return the last event at each frame, counted from 1, and the seconds since the frame that shows it first."""
+        """Return, per frame, the 1-based index of the latest event, and the seconds since the first frame that shows it."""
         shown = starts[np.searchsorted(middles, events).clip(max=len(starts) - 1)]
         shown = np.array([starts[0] - NEVER_SECONDS, *np.where(events < starts[0], events, shown)])
         last = np.searchsorted(events, middles, "right")
@@ -79,7 +79,7 @@ def music_along(
 
 
 def music_onsets(driver: AlignedSound, recipe: Recipe) -> tuple[np.ndarray, np.ndarray]:
-    """Return the seconds of the music's onsets, and their forces. A given onset is as hard as the one that is heard there."""
+    """Return the times and forces of the music's onsets. An onset set by the user takes the force of a detected onset there."""
     gap = FLASH_GAP * recipe.effect.limit_flashes
     heard, forces = _kicks_and_beats(driver.piece, driver.config.every, gap)
     if driver.given_times is None:
@@ -90,7 +90,7 @@ def music_onsets(driver: AlignedSound, recipe: Recipe) -> tuple[np.ndarray, np.n
 
 
 def _restrict_to_onsets(driver: AlignedSound, onsets: np.ndarray) -> Piece:
-    """Return the piece without the bars and drops of the edited range that do not begin at one of the user's onsets."""
+    """Remove the bars and drops within the edited range that do not start at one of the user's onsets."""
     piece = driver.piece
     seconds = piece.beats + driver.config.offset
     kept = (_match_events(onsets, seconds) >= 0) | (seconds < 0) | (seconds >= driver.duration)
@@ -99,18 +99,18 @@ def _restrict_to_onsets(driver: AlignedSound, onsets: np.ndarray) -> Piece:
 
 
 def _match_events(events: np.ndarray, seconds: np.ndarray) -> np.ndarray:
-    """Return the index of the event that coincides with each of some seconds, or -1."""
+    """Return, for each time in ``seconds``, the index of the coinciding event, or -1."""
     first = np.searchsorted(events, seconds - ON_BEAT_SECONDS)
     return np.where(first < np.searchsorted(events, seconds + ON_BEAT_SECONDS), first, -1)
 
 
 def _number_by_time(seconds: np.ndarray) -> np.ndarray:
-    """Give onsets or bars numbers by their time, so that an excerpt of an edit has the same numbers as the whole edit."""
-    return np.floor(NUMBERS_PER_SECOND * seconds)
+    """Derive IDs for onsets or bars from their times, so that an excerpt of an edit gets the same IDs as the full edit."""
+    return np.floor(IDS_PER_SECOND * seconds)
 
 
 def _kicks_and_beats(piece: Piece, every: int, gap: float) -> tuple[np.ndarray, np.ndarray]:
-    """Return the times and forces of the strongest kicks and beats that are ``gap`` seconds apart. Downbeats are preferred."""
+    """Return times and forces of the strongest kicks and beats, at least ``gap`` seconds apart. Downbeats are preferred."""
     is_downbeat = piece.counts == 0
     kick = np.zeros(len(piece.beats))
     nearest = np.rint(np.interp(piece.kicks, piece.beats, np.arange(len(kick)))).astype(int)
@@ -132,7 +132,7 @@ def _kicks_and_beats(piece: Piece, every: int, gap: float) -> tuple[np.ndarray, 
 
 
 def _bar_starts(piece: Piece, first: float, last: float) -> np.ndarray:
-    """Return the starts of bars from well before the second ``first`` to after ``last``. Without a beat, bars are slow."""
+    """Return the start times of bars from well before ``first`` to after ``last``. Slow bars fill passages without a beat."""
     heard = piece.beats[(piece.counts == 0) & (piece.clarity >= CLEAR_BEAT)]
     slow = SLOW_BAR_SECONDS * np.arange(first // SLOW_BAR_SECONDS - 2, last // SLOW_BAR_SECONDS + 3)
     around = np.array([-np.inf, *heard, np.inf])
@@ -142,7 +142,7 @@ def _bar_starts(piece: Piece, first: float, last: float) -> np.ndarray:
 
 
 def _harmony(piece: Piece, bars: np.ndarray, bar: np.ndarray, phase: np.ndarray) -> np.ndarray:
-    """Return the harmony of each frame's bar. It changes at once on a beat, and otherwise glides through the bar."""
+    """Return the harmony per frame. It jumps at the start of a bar that lies on a beat, and is interpolated across other bars."""
     turns = np.unwrap(piece.harmony(bars[:-1], bars[1:]), period=1)
     remaining = np.where(np.isin(bars, piece.beats)[bar], 0, 1 - phase)
     return (turns[bar] + remaining * (turns[bar - 1] - turns[bar])) % 1

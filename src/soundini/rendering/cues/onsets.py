@@ -1,7 +1,7 @@
-"""Tell other parts of an edit which onsets its effects follow: leaps of the sound's level, the kicks of music, or beats.
+"""List the onsets that an edit's effects react to: sudden rises of the sound's level, the kick drums of music, or beats.
 
-The web app's marks and the edit's warnings show these onsets, and the fades of ``sound.during`` wait for them. The *driver* is
-the sound that sets the strength of the effects, aligned with the frames.
+The web app's markers and the edit's warnings show these onsets, and the fades of ``sound.during`` depend on them. ``driver`` is
+the sound that drives the effects, aligned to the frames.
 """
 
 from collections.abc import Sequence
@@ -19,10 +19,10 @@ from soundini.sound.track.onsets import FULL_AFTER, PAUSE, effect_onsets, withou
 def onsets_along(
     driver: AlignedSound, times: np.ndarray, effects: Sequence[Effect], recipe: Recipe
 ) -> np.ndarray | None:
-    """Return the seconds of the video at which effects have an onset, or None if the effects follow no onsets.
+    """Return the onset times in seconds of the video, or None if none of the effects reacts to onsets.
 
     Args:
-        times: second of the video at which each frame begins.
+        times: start time of each frame in the video, in seconds.
     """
     starts = times - times[0]
     if any(effect.strikes for effect in effects):
@@ -43,9 +43,9 @@ def onsets_along(
 def fades_along(
     driver: AlignedSound, times: np.ndarray, effects: Sequence[Effect], recipe: Recipe
 ) -> np.ndarray:
-    """Return the opacity of the drawing in each frame, which fades near the ends of ``sound.during``. An onset shows at once.
+    """Return the drawing's opacity per frame. It fades at the ends of ``sound.during``, and an onset cuts the fade-in short.
 
-    The strength cannot do this alone, because a fireball looks much the same at any strength.
+    Fading the effect's strength would not be enough, because a fireball looks much the same at any strength.
     """
     if not driver.config.during:
         return np.ones(len(times))

@@ -1,8 +1,8 @@
-"""The cue sheet, which says in plain arrays what happens at each frame: how strong each effect is, and when its last onset was.
+"""The cue sheet: per-frame arrays with the strength of each effect, the sound's latest onset, and the camera's motion.
 
-Drawing, painting and sampling all read it, so they agree on the timing. Jobs store its fields. Nothing in it is accumulated
-while frames are edited, so a frame is the same in every slice of the sheet. The *stage* of a frame is its area between any
-black bars, with its roll and its fade.
+Drawing, painting and sampling all read it, so they agree on the timing. Jobs store its fields. No state is accumulated while
+frames are edited, so a frame renders the same in any slice of the sheet. A frame's *stage* describes its area between any black
+bars, its camera roll and its fade.
 """
 
 from collections.abc import Iterator, Sequence
@@ -28,38 +28,38 @@ from soundini.sound.track.hearing import Classes
 from soundini.sound.track.onsets import earlier_onsets, strength_and_onsets
 
 MIN_CLASS_SHARE = 0.1  # probability below which a class of sound has no effect
-TYPICAL_LOG_ODDS = 10.0  # by which ``sound.typical=1`` favours a class that is certain
-UPRIGHT_ASPECT = 1.2  # height over width, above which a region counts as upright
-MARK_STEP = 2**20  # more than the frames of any video
-LONG_FRAME_SECONDS = 0.24  # from which an effect is seen to stand still in a frame
+TYPICAL_LOG_ODDS = 10.0  # bonus that ``sound.typical=1`` gives to a class that is certain
+UPRIGHT_ASPECT = 1.2  # height-to-width ratio above which a region is treated as upright
+CHECKSUM_FACTOR = 2**20  # packs a checksum above a frame number; exceeds any video's length
+LONG_FRAME_SECONDS = 0.24  # frame duration above which an effect visibly freezes
 
 
 @dataclass(frozen=True, eq=False)
 class Cues:
-    """What happens at each of ``T`` frames. Index it by a slice or a list to get the cues of fewer.
+    """The cues of ``T`` frames. Index it with a slice or a list to select frames.
 
     Args:
-        names: the ``C`` effects, and classes of sound without one.
-        velocities: of each effect (right, down), in region heights a second, ``[C, 2]``.
+        names: the names of the ``C`` effects, including classes of sound that have no drawn effect.
+        velocities: velocity of each effect (right, down), in region heights per second, ``[C, 2]``.
         frames: number of each frame in the video.
-        times: second of the video at which it begins.
-        durations: seconds that it lasts.
-        shots: number of its shot.
-        strength: of all effects together, in [0, 1].
-        shares: of each effect in that, ``[T, C]``; rows sum to 1.
+        times: start time of each frame in the video, in seconds.
+        durations: duration of each frame in seconds.
+        shots: index of each frame's shot.
+        strength: combined strength of all effects, in [0, 1].
+        shares: each effect's fraction of that strength, ``[T, C]``; rows sum to 1.
         positions: how far each effect has moved (right, down), in region heights, ``[T, C, 2]``.
-        onsets: frame of the video with the last onset of the sound, or the first frame. Only effects that strike have onsets.
-        strikes: a number for that onset, made of its frame's number and content, so that two clips get different bolts.
+        onsets: frame number of the sound's latest onset, or of the first frame. Only effects that restart at onsets have any.
+        strikes: ID of that onset, from its frame's number and checksum, so that two clips get different lightning bolts.
         ages: seconds since that onset.
-        decay: strength as a fraction of the highest since that frame.
+        decay: the strength as a fraction of its maximum since that onset.
         music: the fields of :class:`~soundini.kit.music.Music`, ``[T, K]``. It has no columns if no effect needs them.
         camera: shift of the scene since the first frame of its shot (right, down), in heights of the stage, ``[T, 2]``.
         camera_since_onset: the same since the last onset.
-        earlier: see :func:`soundini.sound.track.onsets.earlier_onsets`.
-        stages: the rows from which :meth:`stage` reads each frame's stage.
+        earlier: the onsets before the latest; see :func:`soundini.sound.track.onsets.earlier_onsets`.
+        stages: each frame's stage as a row of numbers; see :meth:`stage`.
         tones: colours of a monochrome film from black to white, ``[T, TONES, 3]``; 0 for a film in colour.
         hidden: whether a flash or something else spoils the frame.
-        layouts: where things are in each frame's shot. It is empty if no effect needs that.
+        layouts: the horizon and the effects' positions in each frame. It is empty if no effect needs them.
     """
 
     names: tuple[str, ...]
@@ -112,7 +112,7 @@ class Cues:
         return Stage.of(self.stages[row])
 
     def slates(self, is_wanted: Sequence[bool]) -> list[FrameInfo]:
-        """Describe each frame for :func:`soundini.scene.footage.seen_along`."""
+        """Return a ``FrameInfo`` for each frame, as input for :func:`soundini.scene.footage.seen_along`."""
         rows = zip(self.frames.tolist(), self.shots.tolist(), self.hidden.tolist(), strict=True)
         return [
             FrameInfo(frame, shot, self.stage(row), is_hidden, is_wanted[row])
@@ -120,7 +120,7 @@ class Cues:
         ]
 
     def standstills(self, is_masked: Sequence[bool]) -> Iterator[Message]:
-        """Yield a warning if effects stand still, because the video holds one of their frames for long."""
+        """Yield a warning if the effects freeze because an edited frame of the video has a long duration."""
         # A short sound can be over by the middle of a long frame, where its strength is taken.
         is_heard = self.strength > 0 if self.strength.any() else True
         is_long = (self.durations > LONG_FRAME_SECONDS) & is_heard & np.array(is_masked)
@@ -133,7 +133,7 @@ class Cues:
             )
 
     def turned(self, size: tuple[int, int]) -> Cues:
-        """Swap the axes of the effects that flow along the longer side of their region, if a region of this size is upright."""
+        """If a region of this size is upright, swap x and y in the motion of effects that flow along the region's longer side."""
         columns = [column for column, effect in self.effects.items() if effect.flows_along]
         if size[0] <= UPRIGHT_ASPECT * size[1] or not columns:
             return self
@@ -155,12 +155,12 @@ def write_cues(
     recipe: Recipe,
     striking: Sequence[Trigger] = (),
 ) -> Cues:
-    """Write the cue sheet of one sound.
+    """Build the cue sheet of one sound.
 
     Args:
-        classes: what the sound is at each frame.
-        driver: the sound that says how strong effects are, and when their onsets come.
-        striking: effects that are sampled in place of being drawn. The sheet has their onsets.
+        classes: the share of each class of sound in each frame.
+        driver: the sound that sets the strength and the onsets of the effects.
+        striking: effects that are sampled instead of drawn, but whose onsets the sheet must hold too.
     """
     footage = placements.footage
     names, shares = shown_classes(classes, recipe.sound.typical)
@@ -174,12 +174,12 @@ def write_cues(
     velocities, positions = _motion(names, times, recipe.sampling.drift)
     frames = np.array(footage.frames)
     layouts = placements.layouts(effects)
-    # Only what lies in the scene turns with the camera.
+    # Camera roll is undone only for effects that are anchored in the scene.
     shots = [shot.level if layouts else shot for shot in footage.camera.shots]
     camera = np.concatenate([shot.moved for shot in shots])
     shot_starts = np.concatenate([np.full(len(shot), shot.first) for shot in shots])
-    marks = np.concatenate([shot.marks for shot in shots])
-    numbers = frames + MARK_STEP * marks
+    checksums = np.concatenate([shot.marks for shot in shots])
+    frame_ids = frames + CHECKSUM_FACTOR * checksums
     return Cues(
         names=names,
         velocities=velocities,
@@ -190,14 +190,14 @@ def write_cues(
         shares=shares,
         positions=positions,
         onsets=frames[onsets],
-        strikes=numbers[onsets],
+        strikes=frame_ids[onsets],
         ages=times - onset_seconds,
         decay=_decay(strength, onsets),
         music=music_along(driver, times, effects, recipe),
         camera=camera,
         camera_since_onset=camera - camera[np.maximum(shot_starts, onsets)],
         earlier=earlier_onsets(
-            onsets, numbers, times, onset_seconds, camera, shot_starts, strength
+            onsets, frame_ids, times, onset_seconds, camera, shot_starts, strength
         ),
         layouts=layouts,
         **_footage_arrays(shots, footage.camera.pixel_aspect),
@@ -212,7 +212,7 @@ def _decay(strength: np.ndarray, onsets: np.ndarray) -> np.ndarray:
 
 
 def _footage_arrays(shots: Sequence[ShotFootage], pixel_aspect: float) -> dict[str, np.ndarray]:
-    """Return the arrays of :class:`Cues` that no sound changes."""
+    """Return the arrays of :class:`Cues` that depend only on the footage."""
     lengths = [len(shot) for shot in shots]
     stages = [shot.stage(n, pixel_aspect).row for shot in shots for n in range(len(shot))]
     tones = [np.zeros((TONES, 3)) if shot.tones is None else shot.tones for shot in shots]
@@ -225,7 +225,7 @@ def _footage_arrays(shots: Sequence[ShotFootage], pixel_aspect: float) -> dict[s
 
 
 def shown_classes(classes: Classes, typical: float) -> tuple[tuple[str, ...], np.ndarray]:
-    """Return the classes of sound that show in any frame, and their shares. Doubt draws the likeliest, not a mixture."""
+    """Return the classes of sound that are shown in any frame, and their shares. ``typical`` favours the likeliest class."""
     shares = classes.shares
     if not classes.names:
         return (), shares
@@ -241,7 +241,7 @@ def shown_classes(classes: Classes, typical: float) -> tuple[tuple[str, ...], np
 def _motion(
     names: Sequence[str], times: np.ndarray, drift: DriftConfig
 ) -> tuple[np.ndarray, np.ndarray]:
-    """Return the velocities of effects, and their positions at some times."""
+    """Return the velocity of each effect, and its position at each of ``times``."""
     velocities = np.zeros((len(names), 2))
     positions = np.zeros((len(times), len(names), 2))
     for column, name in enumerate(names):

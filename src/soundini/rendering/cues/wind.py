@@ -1,7 +1,7 @@
-"""Choose between an effect and its snowy form, such as flying leaves or a blizzard for the sound of wind.
+"""Choose between an effect and its snowy variant, such as flying leaves or a blizzard for the sound of wind.
 
-A sound track gives each effect and each class of sound a *share* of every frame. To let it snow, the plain effect's share moves
-to the snowy one.
+A sound track gives each effect and each class of sound a *share* (a weight) in every frame. To switch to snow, the plain effect's
+share is moved to the snowy variant.
 """
 
 from dataclasses import replace
@@ -15,15 +15,15 @@ from soundini.scene.parts import PARTS
 from soundini.sound.track.hearing import Classes, SoundTrack
 from soundini.sound.track.names import snowy_forms
 
-MIN_SNOW_LEVEL = 175  # of each channel, out of 255
-MAX_SNOW_TINT = 45  # grey levels by which snow may be bluer than red
-MIN_SNOW_FRACTION = 0.5  # of the ground, in a snowy scene
-MIN_GROUND_FRACTION = 0.1  # of the frame, for a scene to be judged
-MIN_WIND_SHARE = 0.05  # below which the wind never shows
+MIN_SNOW_LEVEL = 175  # minimum of each channel in a snow pixel, out of 255
+MAX_SNOW_TINT = 45  # maximum of blue minus red in a snow pixel, out of 255
+MIN_SNOW_FRACTION = 0.5  # minimum fraction of the ground that is white in a snowy scene
+MIN_GROUND_FRACTION = 0.1  # minimum fraction of the frame that is ground in a snowy scene
+MIN_WIND_SHARE = 0.05  # below this share, the wind is never visible
 
 
 def with_wind(track: SoundTrack, footage: Footage, recipe: Recipe) -> SoundTrack:
-    """Let wind bring snow if ``effect.wind`` says so, or else if the sound's name or the scene does."""
+    """Switch to the snowy variant if ``effect.wind`` selects it, or with ``auto`` if the sound's name or the scene is snowy."""
     effects, classes = track.chosen_effects, track.chosen_classes
     for plain, snowy in snowy_forms().items():
         names = effects.names

@@ -1,1 +1,1 @@
-"""Draw effects into the frames of an edit, as its cue sheet says. Nothing here needs torch."""
+"""Draw procedural effects into the frames of an edit, following its cue sheet. This package does not need torch."""

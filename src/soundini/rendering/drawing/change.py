@@ -1,6 +1,6 @@
 """Measure how much an edit changes each frame, and how closely that change follows the strength of the sound.
 
-An edit reports the correlation to its user, and sampling compares the changes on both sides of a seam between its windows.
+The correlation is reported to the user. The sampler also compares the changes on both sides of a border between its windows.
 """
 
 from collections.abc import Sequence
@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 
 PIXEL_STEP = 4  # only every fourth row and column is measured
-MIN_FRAMES = 12  # that a correlation needs
+MIN_FRAMES = 12  # minimum number of frames for a correlation
 MIN_STRENGTH_RANGE = 0.15  # a steadier sound gives nothing to correlate with
 
 
@@ -19,19 +19,19 @@ def change_in(source: np.ndarray, edited: np.ndarray, mask: np.ndarray) -> float
 
 
 def change_of(source: np.ndarray, edited: np.ndarray) -> np.ndarray:
-    """Return what an edit adds at the measured pixels, ``int16 [h, w, 3]``."""
+    """Return ``edited - source`` at the subsampled pixels, ``int16 [h, w, 3]``."""
     return measured(edited).astype(np.int16) - measured(source)
 
 
 def measured(image: np.ndarray) -> np.ndarray:
-    """Return the pixels of an image that are measured."""
+    """Subsample an image to every ``PIXEL_STEP``-th row and column."""
     rows = image[::PIXEL_STEP]
     size = -(-image.shape[1] // PIXEL_STEP), len(rows)
     return cv2.resize(rows, size, interpolation=cv2.INTER_NEAREST)
 
 
 def mean_size(change: np.ndarray, weight: np.ndarray) -> float:
-    """Return the mean absolute value of a change over its channels and weighted pixels, or 0 if all weights are 0."""
+    """Return the weighted mean absolute value of a difference image, or 0 if all weights are 0."""
     total = float(weight.sum())
     if total == 0:
         return 0.0
@@ -40,7 +40,7 @@ def mean_size(change: np.ndarray, weight: np.ndarray) -> float:
 
 
 def loudness_correlation(strength: np.ndarray, changes: Sequence[float]) -> float | None:
-    """Return how closely the change of the frames follows the sound; None if it cannot be measured."""
+    """Return the rank correlation of the sound's strength with the change per frame; None for a short clip or a steady sound."""
     if len(changes) < MIN_FRAMES or np.ptp(strength) < MIN_STRENGTH_RANGE:
         return None
     return rank_correlation(strength, np.array(changes))

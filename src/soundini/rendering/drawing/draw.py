@@ -1,8 +1,8 @@
 """Draw the effects of one sound into a stream of frames.
 
-The *cue sheet* says for each frame how strong each effect is, and when the last onset was. :class:`Drawing` turns that into a
+The *cue sheet* gives each effect's strength and latest onset per frame. :class:`Drawing` turns that into a
 :class:`~soundini.kit.compose.Composition` for each frame, and composites the result over the footage. Each sound of an edit is
-one *pass*. If a later pass must go below the light of earlier ones, as night goes below a fire, those are drawn again.
+one *pass*. If a later pass belongs on a lower layer, as night does below a fire, the earlier passes are redrawn over it.
 """
 
 from collections import deque
@@ -34,34 +34,34 @@ from soundini.scene.footage import Seen
 from soundini.scene.stage import FAINTEST, Stage
 
 MIN_VISIBLE_AMOUNT = 0.02
-DARKENING_OPACITY_POWER = 0.3  # of ``effect.amount`` in the opacity of an effect that ``darkens``
-JOLTING_LEVEL_POWER = 0.7  # of ``effect.amount`` in the level of an effect that ``jolts``
-FADE_IN_STRENGTH = 0.1  # up to which an effect fades in, so that it does not jump after silence
-MAX_SIDE = 1920  # of the image that effects are drawn into
+DARKENING_OPACITY_POWER = 0.3  # exponent on ``effect.amount`` for the opacity of darkening effects
+JOLTING_LEVEL_POWER = 0.7  # exponent on ``effect.amount`` for the level of frame-shaking effects
+FADE_IN_STRENGTH = 0.1  # effects fade in up to this strength, to avoid a jump after silence
+MAX_SIDE = 1920  # maximum side in pixels of the image that effects are drawn into
 MIN_SIDE = 16
 MAX_ASPECT = 16  # a thinner frame is stretched for drawing
-SHUTTER_FRACTION = 0.5  # of a frame's time, over which several exposures are spread
-MAX_PIXELS_AT_ONCE = 8_000_000  # in all frames that are drawn at the same time
+SHUTTER_FRACTION = 0.5  # fraction of a frame's duration that its exposures are spread over
+MAX_PIXELS_AT_ONCE = 8_000_000  # total over all frames that are drawn concurrently
 PIXELS_PER_THREAD = 60_000  # on small frames, more threads would only wait for the GIL
-BYTES_PER_PIXEL = 150  # while a frame is drawn
-VELOCITY_SIGMA_SECONDS = 0.2  # over which an object's velocity is fitted, to average out its limbs
+BYTES_PER_PIXEL = 150  # memory per pixel of a frame that is being drawn
+VELOCITY_SIGMA_SECONDS = 0.2  # smooths an object's velocity, to average out its moving limbs
 
 
 @dataclass(frozen=True, eq=False)
 class Drawing:
-    """How the effects of one sound are drawn.
+    """Draws the effects of one sound.
 
-    They are drawn at a size at which the region has ``region.detail`` pixels. Only the change is enlarged again, so the frame
-    keeps its own detail.
+    Frames are downscaled until the region's longer side is at most ``region.detail`` pixels. Only the drawn difference is
+    upscaled again, so the frame keeps its own detail.
 
     Args:
-        settings: of each effect, by its name.
+        settings: each effect's settings, by the effect's name.
         frame_size: height and width of the frames.
-        region_size: height and width of the region in them, see :func:`region_size`. Velocities are in its heights.
-        velocities: of the chosen object, if the region is one, see :func:`velocities_of`.
-        fades: the opacity of the drawing, by the number of each frame in which it is below 1.
-        placements: where the edit lies in each shot. Without them, each frame decides which figures stand in front.
-        instead: variants that are drawn in place of some effects, by their names.
+        region_size: height and width of the edited region, see :func:`region_size`. Its height is the unit of effect velocities.
+        velocities: the selected object's velocity by frame number, if the region is an object; see :func:`velocities_of`.
+        fades: the drawing's opacity by frame number. Frames with full opacity are omitted.
+        placements: where the edit lies in each shot. If None, the figures in front of the edit are chosen per frame.
+        instead: replacement effects, by the name of the effect that each replaces.
     """
 
     recipe: Recipe
@@ -112,7 +112,7 @@ class Drawing:
         return self._limit_flashes(drawn, cues) if self.recipe.effect.limit_flashes else drawn
 
     def run_over(self, stream: Stream, cues: Cues, *, everywhere: bool) -> Stream:
-        """Draw over frames that their pass has already sampled: inside their masks, or ``everywhere``."""
+        """Draw on top of frames that the same pass has already sampled: inside their masks, or ``everywhere``."""
         waiting: deque[Frame] = deque()
 
         def as_source(frame: Frame) -> Frame:
@@ -146,7 +146,7 @@ class Drawing:
             yield guard.guarded(item, float(cues.times[row]), allowed)
 
     def _prepare(self, cues: Cues, frame: Frame, row: int) -> Callable[[], Frame]:
-        """Look up what only the main thread may read, and return the work that is left for a frame."""
+        """Read the state that only the main thread may access, and return a function that draws the frame in any thread."""
         if not (cues.strength[row] and cues.stage(row).shown >= FAINTEST and frame.mask.max()):
             return lambda: frame
         layout = cues.layouts[row] if cues.layouts else None
@@ -189,7 +189,7 @@ class Drawing:
         return drawn.hiding_more(current.hidden_in(frame), frame.front)
 
     def _moments(self, cue: Cues, column: int, strikes: bool) -> list[Moment]:
-        """Return the moments at which an effect is exposed in one frame. The camera stands still between them."""
+        """Return the sub-frame moments that are averaged for an effect's motion blur. The camera is the same in all of them."""
         count, duration = self.recipe.effect.exposures, float(cue.durations[0])
         delays = SHUTTER_FRACTION * duration * (np.arange(count) - (count - 1) / 2) / count
         (height, _), region_height = self._sizes(cue.stage(0))
@@ -223,7 +223,7 @@ class Drawing:
 
 
 class _FramePass(WorkGroup[Composition]):
-    """The effects of one sound in one whole frame. It converts between the frame and the image that they are drawn into."""
+    """The effects of one sound in one frame. Converts between the full frame and the smaller image that they are drawn into."""
 
     def __init__(
         self,
@@ -235,7 +235,7 @@ class _FramePass(WorkGroup[Composition]):
         occluders: tuple[str, ...] | None,
     ) -> None:
         self._overlay, frame = frame.overlay, frame.without_overlay()
-        # What the user has added to the region counts as the part that the effects cover.
+        # Label areas that the user added to the region as the scene part that the effects cover.
         covered = (covered_part(each.effect) for each in takes)
         seen, mask = frame.correct(next(filter(None, covered), "other")), frame.mask
         assert seen.mattes is not None
@@ -282,7 +282,7 @@ class _FramePass(WorkGroup[Composition]):
         return frame.seen.in_frame(alpha * self._opacity)
 
     def draw(self, frame: np.ndarray, until: int) -> np.ndarray:
-        """Draw up to a layer, beneath any overlay that the user keeps, such as subtitles."""
+        """Draw the layers up to ``until``, beneath any overlay that the user keeps, such as subtitles."""
         if self._overlay is None:
             return self._draw(frame, until)
         return self._overlay.lay_over(self._draw(self._overlay.lift_from(frame), until), frame)
@@ -298,7 +298,7 @@ class _FramePass(WorkGroup[Composition]):
 def region_size(
     bounds: Sequence[Box | None], frame_size: tuple[int, int], config: RegionConfig
 ) -> tuple[int, int]:
-    """Return the height and width of a padded box that holds the mask of any one frame."""
+    """Return the height and width of a padded box that is large enough for the mask of every frame."""
     boxes = [box for box in bounds if box is not None]
     if config.spread or not boxes:
         return frame_size
@@ -310,7 +310,7 @@ def region_size(
 def velocities_of(
     bounds: Sequence[Box | None], frame_size: tuple[int, int], cues: Cues
 ) -> dict[int, tuple[float, float]]:
-    """Return how fast a region moves through the scene (right, down), in frame heights a second, by each frame's number."""
+    """Return a region's velocity relative to the scene (right, down) by frame number, in frame heights per second."""
     boxes = {row: box for row, box in enumerate(bounds) if box is not None}
     rows = list(boxes)
     middles = np.array([(box.x + box.right, box.y + box.bottom) for box in boxes.values()]) / 2
@@ -330,7 +330,7 @@ def velocities_of(
 
 
 def _opacity_of(strength: float, mask: np.ndarray, recipe: Recipe) -> np.ndarray:
-    """Return how much of a drawn frame to show at each pixel, ``float32 [H, W]``.
+    """Return the opacity of the drawing per pixel, ``float32 [H, W]``.
 
     The mask makes the soft edge, unless effects may spread. An effect fades in from silence.
     """

@@ -1,8 +1,8 @@
-"""Suppress flashes in drawn frames beyond the three a second that WCAG 2.3.1 allows.
+"""Suppress flashes in drawn frames beyond the three per second that WCAG 2.3.1 allows.
 
-The cue sheet already limits the onsets and the swings of the sound's strength. But an effect can flicker by itself, which only
-its frames show. A *reversal* is a change of a large area's luminance against its last direction, and two reversals are one
-flash. The *change* of a frame is the edited frame minus the source.
+Onsets and swings of the sound's strength are limited earlier, but an effect can also flicker by itself. A *reversal* is a turn
+from brightening to darkening, or back, in a large area, and two reversals are one flash. The *change* of a frame is the edited
+frame minus the source.
 """
 
 from collections import deque
@@ -23,12 +23,12 @@ from soundini.kit.flashes import (
 )
 from soundini.rendering.compositing.stream import Frame
 
-SAMPLE_SIDE = 96  # pixels along each side of a frame that are measured
-REVERSAL_STEP = 0.92 * FLASH_LUMINANCE_STEP  # with a margin for the errors of that sampling
-MAX_SOURCE_REVERSALS = 3  # a second; holding a more restless area would leave ghosts
-HOLD_WEIGHTS = (0.4, 0.7, 1.0, 1.0)  # of the previous frame's change, tried in turn
-MOTION_RANGE = (15, 50)  # grey levels of change in the source, in which a place comes to be moving
-GHOST_SIZE = 0.08  # frame heights of the detail that is not held where the source moves
+SAMPLE_SIDE = 96  # frames are subsampled to a square with this side for measuring
+REVERSAL_STEP = 0.92 * FLASH_LUMINANCE_STEP  # minimum step, with a margin for the subsampling
+MAX_SOURCE_REVERSALS = 3  # per second; holding an area with more would leave ghosts
+HOLD_WEIGHTS = (0.4, 0.7, 1.0, 1.0)  # weights of the previous frame's change, tried in turn
+MOTION_RANGE = (15, 50)  # source difference in grey levels, from static to fully moving
+GHOST_SIZE = 0.08  # size in frame heights of the detail that is not repeated in moving areas
 _LINEAR = srgb_to_linear(np.arange(256, dtype=np.float32) / 255)
 
 
@@ -44,7 +44,7 @@ class _ReversalCounter:
             self._recent.popleft()
         return np.sum([turns for _, turns in self._recent], 0)
 
-    def would_turn(self, image: np.ndarray) -> np.ndarray:
+    def would_reverse(self, image: np.ndarray) -> np.ndarray:
         return self._reversals.peek(_luminance(image)) != 0
 
     def add(self, image: np.ndarray, time: float) -> None:
@@ -52,7 +52,7 @@ class _ReversalCounter:
 
 
 class FlashGuard:
-    """Watches the frames of one sound's pass in their order. Nearly all frames pass unchanged."""
+    """Checks the frames of one sound's edit in order. Nearly all frames pass unchanged."""
 
     def __init__(self, first: Frame) -> None:
         self._previous = first
@@ -63,7 +63,7 @@ class FlashGuard:
         """Where a frame would begin a fourth flash within a second, repeat the change of the previous frame instead.
 
         Args:
-            allowed: how far each pixel may be changed, ``[H, W]``.
+            allowed: maximum weight of the correction per pixel, ``[H, W]``.
         """
         self._source.add(frame.seen.picture, time)
         is_at_limit = self._edited.count(time) >= 2 * MAX_FLASHES_PER_SECOND
@@ -79,7 +79,7 @@ class FlashGuard:
         held = frame
         areas = np.zeros_like(is_at_limit)
         for share in HOLD_WEIGHTS:
-            flashing = is_at_limit & self._edited.would_turn(held.edited)
+            flashing = is_at_limit & self._edited.would_reverse(held.edited)
             if not flashing.any():
                 break
             areas |= flashing
@@ -93,8 +93,8 @@ class FlashGuard:
 def _repeat_change(previous: Frame, frame: Frame) -> np.ndarray:
     """Add the change of the previous frame to this frame's footage.
 
-    Where the footage has moved, only the light of that change is repeated, because its detail would be a ghost. The change
-    includes all passes so far; the change of one pass alone would leave a negative of what has vanished beneath it.
+    Where the footage has moved, only the low frequencies are repeated, because detail would leave a ghost. The change includes
+    the edits of all sounds so far; that of one sound alone would leave a negative image of what has vanished beneath it.
     """
     earlier, filmed = previous.seen.picture, frame.seen.picture
     change = cv2.subtract(previous.edited, earlier, dtype=cv2.CV_16S)
@@ -113,7 +113,7 @@ def _luminance(image: np.ndarray) -> np.ndarray:
 
 
 def _feathered_mask(areas: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
-    """Return a mask that is 1 in some of the large areas, and fades out around them."""
+    """Return a mask that is 1 in the flagged ``areas`` of the flash grid, and fades out around them."""
     halves = np.zeros((GRID_CELLS, GRID_CELLS), np.float32)
     halves[:-1, :-1] = areas
     halves = cv2.dilate(halves, np.ones((4, 4), np.uint8))

@@ -1,4 +1,4 @@
-"""Hand the user's ``effect.settings`` to the effects of an edit. Each effect gets the settings that it declares."""
+"""Pass the user's ``effect.settings`` to the effects of an edit. Each effect gets the settings that it declares."""
 
 from collections.abc import Iterable, Mapping
 

@@ -1,7 +1,7 @@
-"""Follow a *thing*, such as a person or a car, through a shot, and measure what a shader needs to give it a material.
+"""Track a *thing*, such as a person or a car, through a shot, and measure what a shader needs to give it a material.
 
-A :class:`Follower` gives a :class:`Pose` for each frame, with smooth fields on a small grid. :meth:`Body.of` reads those at
-the thing's own pixels. Lengths on a thing are in its *size*, the root of its area.
+A :class:`Follower` returns a :class:`Pose` per frame, with smooth fields on a small square *grid* around the thing.
+:meth:`Body.of` resamples those fields at full resolution. The unit of length is the thing's *size*, the square root of its area.
 """
 
 from dataclasses import dataclass
@@ -20,14 +20,14 @@ from soundini.rendering.materials.rim import remove_rim
 from soundini.scene.footage import Seen
 from soundini.scene.parts import FOREGROUND, PARTS
 
-FRINGE = 0.035  # distance by which a material may stand out from a thing, in sizes of the thing
-_SQUARE_MARGIN = 1.3  # side of the square around a thing, in longer sides of the thing
+FRINGE = 0.035  # maximum distance that a material extends beyond a thing, relative to its size
+_SQUARE_MARGIN = 1.3  # side of the square around a thing, relative to the thing's longer side
 _SCENE_CONTRAST = 0.15
-"""That the background keeps for the optical flow, or it would drag thin limbs along."""
-_MIN_FIGURE_SHARE = 0.55  # of the mask of a thing
-_MAX_FRAME_SHARE = 0.55  # that such a mask covers
-_MAX_CONVEXITY = 0.97  # share of its convex hull from which a mask counts as a drawn shape
-_ROW_LENGTH = 1024  # in which a thing's pixels are laid out; OpenCV takes no side of 32,767 or more
+"""Factor that dims the background before optical flow, which would otherwise drag thin limbs along with the background."""
+_MIN_FIGURE_SHARE = 0.55  # minimum fraction of a thing's mask that lies on figures
+_MAX_FRAME_SHARE = 0.55  # maximum fraction of the frame that a thing's mask covers
+_MAX_CONVEXITY = 0.97  # a mask that fills more of its convex hull is treated as a drawn shape
+_ROW_LENGTH = 1024  # a thing's pixels are packed into rows; OpenCV needs sides below 32,767
 
 
 @dataclass(frozen=True)
@@ -39,7 +39,7 @@ class Square:
     side: float
 
     def cut(self, image: np.ndarray, pixels: int) -> np.ndarray:
-        """Resample the square of an image to so many pixels a side. Beyond the frame, the border repeats."""
+        """Crop the square from an image, and resample it to ``pixels`` per side. Beyond the frame, the border repeats."""
         height, width = image.shape[:2]
         ratio = min(1.0, 1.5 * pixels / self.side)
         size = max(1, round(ratio * width)), max(1, round(ratio * height))
@@ -50,13 +50,13 @@ class Square:
         return _warp(shrink(image, size), matrix, (pixels, pixels))
 
     def paste(self, image: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
-        """Invert :meth:`cut` for a frame of some height and width. Beyond the square, the border repeats."""
+        """Invert :meth:`cut` for a frame whose height and width are ``size``. Beyond the square, the border repeats."""
         matrix = len(image) / self.side * np.array([(1, 0, 0.5 - self.x), (0, 1, 0.5 - self.y)])
         matrix[:, 2] -= 0.5
         return _warp(image, matrix, (size[1], size[0]), cubic=True)
 
     def in_box(self, box: Box) -> Square:
-        """Return the same square in the pixels of a box of the frame."""
+        """Return the same square relative to the top left corner of ``box``."""
         return Square(self.x - box.x, self.y - box.y, self.side)
 
     def to_grid(self, box: Box) -> np.ndarray:
@@ -66,7 +66,7 @@ class Square:
         return matrix - (0, 0, 0.5)
 
     def positions(self, pixels: int) -> np.ndarray:
-        """Return x and y in the frame of a grid over the square, ``[pixels, pixels, 2]``."""
+        """Return the frame coordinates (x, y) of a grid over the square, ``[pixels, pixels, 2]``."""
         from_corner = (estimates.grid_indices(pixels) + 0.5) * (self.side / pixels)
         return cv2.add(from_corner, (self.x, self.y, 0, 0))
 
@@ -78,13 +78,13 @@ class Pose:
     Args:
         box: the thing's bounding box.
         view: the slightly larger box that a material on it may cover.
-        size: the root of its area in pixels, smoothed over time.
+        size: the square root of the thing's area in pixels, smoothed over time.
         skin: texture coordinates, which move with the thing's surface.
-        form: x and y of the normal of its inflated outline, its thickness, and its height from 0 at the foot to 1.
-        face: 1 on a person's face, or on the features of anything else.
+        form: four channels: the normal (x, y) and the thickness of the inflated outline, and the height from 0 at the foot to 1.
+        face: 1 on a person's face, or on the high-contrast features of any other thing.
         log_light: its log brightness in the pixels of ``view``, smoothed over time.
         light: that brightness under three blurs, and its local contrast.
-        behind: the square without the thing, ``uint8``, if that was asked for; otherwise with it.
+        behind: the square as a clean plate without the thing, ``uint8``. If none was requested, it still shows the thing.
         solid: 255 on the thing, in the pixels of ``view``.
     """
 
@@ -102,7 +102,7 @@ class Pose:
 
 
 class Follower:
-    """Follows a thing through the frames of one shot. Call it with each frame in turn."""
+    """Tracks a thing through the frames of one shot. Call it with each frame in turn."""
 
     def __init__(self) -> None:
         self._previous: Pose | None = None
@@ -115,9 +115,9 @@ class Follower:
         """Return the thing's pose in the next frame, or None if the mask is empty.
 
         Args:
-            seen: the frame as it was filmed. The last one that had mattes tells whether the thing is a person.
-            source: the frame with what earlier passes did, which shows through a clear material.
-            is_clear: whether to estimate the scene behind the thing.
+            seen: the unedited frame. The latest frame with mattes decides whether the thing is a person.
+            source: the frame with the edits of earlier sounds, which show through a transparent material.
+            is_clear: whether the material is transparent, so that the scene behind the thing must be estimated.
         """
         if (around := box_above(mask, 0, 2)) is None:
             return None
@@ -149,7 +149,7 @@ class Follower:
         heights = (box.bottom - positions[..., 1]) / box.height
         form = np.dstack([estimates.inflate(inside, unit), heights])
 
-        # Steady the measurements by the previous pose, which the optical flow warps onto this one.
+        # Smooth the measurements over time, with the previous pose warped along the optical flow.
         if previous:
             core = cv2.erode(inside, np.ones((3, 3))) + 0.01 * inside
             flow = estimates.flow_around(inside, figure, self._previous_figure)
@@ -191,15 +191,15 @@ class Body:
     Args:
         source: the frame within the pose's view, ``uint8 [h, w, 3]``.
         scene: the whole frame in [0, 1], for reflections, ``[3, 8, 12]``.
-        points: the flat index of each measured pixel in the view. The last one is repeated to fill its row.
+        points: the flat index of each measured pixel in the view. The last index is repeated to pad its row.
         matte: 1 on the thing, with a sharp edge.
-        allowed: how much a pixel may change.
-        outside: the distance from the thing, in its sizes.
+        allowed: the maximum opacity of the material per pixel.
+        outside: the distance from the thing, relative to its size.
         skin, form, face: see :class:`Pose`.
-        bands: the thing's filmed light from fine to broad, in units of the local contrast.
-        fine_relief: the slope of its finest details, as if brighter were nearer.
-        relief: the same of its folds.
-        position: in the pose's square, from -1 to 1.
+        bands: the thing's original shading in frequency bands from fine to broad, divided by the local contrast.
+        fine_relief: the surface slope of the finest details, with brightness taken as height.
+        relief: the same slope for larger features, such as folds.
+        position: coordinates in the pose's square, from -1 to 1.
         exposure: see :func:`~soundini.scene.stock.exposure_of`.
 
     Shape:
@@ -232,7 +232,7 @@ class Body:
         spills: bool,
         exposure: float = 1.0,
     ) -> Body:
-        """Measure a thing in its view.
+        """Measure a thing at the pixels of ``pose.view``.
 
         Args:
             spills: whether pixels outside the mask may change.
@@ -252,7 +252,7 @@ class Body:
         edge = blur(pose.solid / np.float32(255), max(0.9, 0.006 * pixels)).take(points)
 
         def read_grid(fields: np.ndarray) -> np.ndarray:
-            """Read up to four fields of the grid, which takes as long as one."""
+            """Sample up to four fields of the grid at the measured pixels. Four take no longer than one."""
             return np.array(cv2.split(read(fields, positions[1], positions[0])))
 
         *blurs, contrast = read_grid(pose.light)
@@ -262,7 +262,7 @@ class Body:
         bands = -np.diff([log_light.take(points), *blurs], axis=0) / contrast
 
         def slope(gradient: np.ndarray, blurred: float) -> np.ndarray:
-            """Limit steep gradients: they are edges of paint rather than of form."""
+            """Limit steep gradients: they usually come from changes of colour rather than of shape."""
             steep = gradient * (blurred / contrast)
             return steep / np.sqrt(1 + 4 * (steep**2).sum(0))
 
@@ -323,7 +323,7 @@ class Body:
 
 
 def outlines_thing(parts: np.ndarray, mask: np.ndarray) -> bool:
-    """Return whether a mask follows the outline of a thing, given the scene parser's shares for its frame.
+    """Return whether a mask follows the outline of a thing. ``parts`` are the scene parser's class probabilities.
 
     A box, an ellipse or another convex shape does not: with a material, it would look like a slab.
     """
@@ -342,7 +342,7 @@ def covers_figures(parts: np.ndarray, mask: np.ndarray) -> bool:
 
 
 def _is_person(parts: np.ndarray, mask: np.ndarray) -> bool:
-    """Return whether a thing is mostly a person. A brown horse would be taken for its rider's face."""
+    """Return whether a thing is mostly a person. The face finder, run on a horse and rider, would pick the brown horse."""
     person = parts[PARTS.index("person")]
     weights = shrink(mask, person.shape[::-1])
     return bool((person * weights).sum() > 0.5 * weights.sum())

@@ -1,7 +1,7 @@
-"""Put a shaded thing, such as a person of gold, back into its frame.
+"""Composite a shaded *thing*, such as a person turned to gold, back into its frame.
 
-A material spreads from the thing's foot upwards behind a bright *front*, ripples at each onset of the sound, and may glow
-onto the scene. The *size* of a thing is the root of its area; see :mod:`.body`.
+A material spreads upwards from the thing's foot behind a bright edge, the *front*. It ripples at each onset of the sound, and may
+light the scene. The *size* of a thing is the square root of its area; see :mod:`.body`.
 """
 
 import math
@@ -17,18 +17,17 @@ from soundini.rendering.materials.body import Body, Pose
 from soundini.rendering.materials.shader import Shaded
 
 _FRONT_RAGGEDNESS = 0.06  # deviation of the front from a level line, in heights of the thing
-_SEAM_WIDTH = 0.022  # of the bright seam along the front, in heights of the thing
+_SEAM_WIDTH = 0.022  # width of the bright line along the front, in heights of the thing
 _RIPPLE_SPEED = 3.0  # in sizes of the thing per second
 _RIPPLE_WAVELENGTH = 0.2  # in sizes of the thing
 _RIPPLE_SECONDS = 0.55
 _LIGHT_SIDE = 240  # longer side in pixels at which the light around a thing is computed
-_MAX_GROUND_LIGHT = 0.3  # limit of a thing's mean light, as it falls on the ground
-_EXPOSURE_LOSS = 0.5
-"""Share of the scene's light that a camera loses if it exposes for a glowing thing."""
+_MAX_GROUND_LIGHT = 0.3  # upper limit on the light that a glowing thing casts on the ground
+_EXPOSURE_LOSS = 0.5  # fraction by which the scene darkens, as if exposed for a glowing thing
 
 
 def ripple_slope(body: Body, age: float) -> np.ndarray | None:
-    """Return the slope of rings that run outwards from a thing's middle, ``age`` seconds after an onset, if any are left."""
+    """Return the surface slope of rings that spread from a thing's centre ``age`` seconds after an onset; None once they fade."""
     if not 0 <= age < _RIPPLE_SECONDS:
         return None
     outwards = body.position / body.unit
@@ -41,10 +40,10 @@ def ripple_slope(body: Body, age: float) -> np.ndarray | None:
 def lay_materials(
     body: Body, layers: Sequence[tuple[Shaded, float]]
 ) -> tuple[np.ndarray, np.ndarray | None]:
-    """Lay materials on a thing, each up to some share of its height.
+    """Composite materials onto a thing. Each layer is a shaded material and the fraction of the thing's height that it covers.
 
     Returns:
-        The image of its view, ``uint8 [h, w, 3]``, and the light that the measured pixels give off, if there is any.
+        The crop ``body.pose.view``, ``uint8 [h, w, 3]``, and the light emitted at ``body.points``, or None if there is none.
     """
     result = body.colours
     emitted = np.zeros_like(result)
@@ -74,11 +73,11 @@ def _bell(square: np.ndarray) -> np.ndarray:
 def add_glow(
     frame: np.ndarray, emitted: np.ndarray, matte: np.ndarray, pose: Pose, glow: float
 ) -> np.ndarray:
-    """Let the light of a thing bloom, and fall on the ground at its foot and on what is near it.
+    """Add bloom around a glowing thing, and cast its light on the ground at its foot and on its surroundings.
 
     Args:
-        emitted: the light in the pose's view, ``[h, w, 3]``.
-        matte: the thing in that view, ``[h, w, 1]``.
+        emitted: the emitted light in the crop ``pose.view``, ``[h, w, 3]``.
+        matte: the thing's alpha in that crop, ``[h, w, 1]``.
         glow: how much of the thing is made of a glowing material, 0 to 1.
     """
     height, width = frame.shape[:2]

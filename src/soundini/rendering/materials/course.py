@@ -1,4 +1,4 @@
-"""Plan the *course* of a material through the frames: which material the sound asks for, and how much of it shows."""
+"""Plan the timeline (*course*) of materials: which material the sound selects in each frame, and how much of it is visible."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, fields, replace
@@ -19,11 +19,11 @@ from soundini.sound.track.dynamics import (
 from soundini.sound.track.onsets import onset_ages
 from soundini.sound.track.push import Push
 
-_CHANGE_SECONDS = 0.8  # in which one material turns into the next
+_CHANGE_SECONDS = 0.8  # duration of the transition from one material to the next
 
 
 class Turn(NamedTuple):
-    """The material of a frame, and the share by which it has spread over the one before."""
+    """A frame's place in a transition of materials: ``new`` has spread over the fraction ``share`` of ``old``."""
 
     old: str
     new: str
@@ -32,14 +32,14 @@ class Turn(NamedTuple):
 
 @dataclass(frozen=True, eq=False)
 class MaterialCourse:
-    """The course of materials through ``T`` frames. A slice of it gives each frame the same values.
+    """The materials of ``T`` frames and their motion. Slicing it does not change any frame's values.
 
     Args:
         turns: a :class:`Turn` for each frame.
         flowing: a :class:`~soundini.sound.hearing.looks.Flowing` for each frame: how far a material on a surface has moved.
-        seconds: for which a material on a thing has been moving.
+        seconds: animation time of a material on an object.
         strength: the sound's level in [0, 1], held through pauses.
-        cover: the share of a thing that is covered.
+        cover: the fraction of an object that is covered.
         ages: seconds since the last onset.
     """
 
@@ -54,10 +54,10 @@ class MaterialCourse:
     def of(
         cls, names: Sequence[str], shown: ShownLooks, cues: Cues, driver: AlignedSound, speed: float
     ) -> MaterialCourse:
-        """Follow a sound. A level that the user drew, or tied to the beat, neither lingers nor lags.
+        """Derive the course from a sound. A level from the user's curve or from the beat is neither held nor slowed.
 
         Args:
-            names: of the material that each frame asks for.
+            names: the name of each frame's material.
             speed: the factor on all motion.
         """
         heard_at = last_heard(cues.strength)
@@ -82,14 +82,14 @@ class MaterialCourse:
 
     @property
     def names(self) -> list[str]:
-        """The materials that show, in their order."""
+        """The names of the visible materials, in order of appearance."""
         turns = self.turns[self.strength > 0]
         shown = ((old, new) if share < 1 else (new,) for old, new, share in turns)
         return list(dict.fromkeys(name for names in shown for name in names))
 
 
 def turns_of(names: Sequence[str], cover: np.ndarray, times: np.ndarray) -> list[Turn]:
-    """Return the turn of each frame. Each material finishes spreading before the next one begins."""
+    """Return the state of the transition in each frame. Each material finishes spreading before the next one begins."""
     old = new = names[0]
     began = -np.inf
     turns = []

@@ -1,7 +1,7 @@
-"""Estimate from one frame what the shader needs of a thing: its outline, its rounded form, its light and its face.
+"""Estimate from one frame what the shader needs to know about a *thing* (a person or object): outline, shape, light and face.
 
 :mod:`.body` calls these functions. Most work on a *grid*, a fixed number of pixels over a square around the thing. There,
-``inside`` is the thing's alpha, and ``unit`` the root of its area in pixels of the grid.
+``inside`` is the thing's alpha, and ``unit`` the square root of its area in pixels of the grid.
 """
 
 from functools import cache
@@ -15,31 +15,30 @@ from soundini.base.resize import shrink
 
 GRID = 192  # side of the grid in pixels
 PLATE = 2 * GRID  # side of the clean plate, the image of what is behind the thing
-BAND_BLURS = (0.006, 0.016, 0.05, 0.2)  # that divide a thing's light into bands, in units
+BAND_BLURS = (0.006, 0.016, 0.05, 0.2)  # sigmas, times ``unit``, that split shading into bands
 PREVIOUS_WEIGHT = 0.75
-"""Weight of the frame before in the form and the light of a thing. Masks tremble, and a mirror shows the footage's grain."""
-_REAL_CHANGE = 0.16  # difference in log brightness from which the frame before is not trusted
+"""Weight of the previous frame when smoothing shape and light over time. Masks jitter, and shiny materials reveal film grain."""
+_REAL_CHANGE = 0.16  # log brightness difference at which the previous frame loses its weight
 _MIN_CONTRAST = 0.1
-"""Added to the local contrast, by which light is divided. Without it, the noise of a plain surface would become its relief."""
-_FULL_LEVEL = 0.97  # share of a mask's highest level from which a pixel is no part of its feather
-_MAX_FEATHER = 0.03  # that is taken off a mask, as a share of its shorter side
-_CRUMB_AREA = 0.006  # share of a thing below which a hole or a loose piece of its mask is a flaw
+"""Added to the local contrast that divides the shading. Without it, noise on a plain surface would be amplified into relief."""
+_FULL_LEVEL = 0.97  # fraction of a mask's maximum above which a pixel is outside the feather
+_MAX_FEATHER = 0.03  # widest feather that is removed, as a fraction of the mask's shorter side
+_SPECK_AREA = 0.006  # holes and islands below this fraction of a thing's area are mask errors
 _FLOW_MARGIN = 16  # pixels around a thing beyond which no flow is computed
-_SKIN_HUES = (0.04, 0.1)  # log ratios of red to green between which a colour becomes any skin's
-_FEATURE_CONTRAST = (0.85, 1.35)  # relative to a thing's mean, between which a feature begins
-_FREE_STRETCH = 0.25
-"""Up to which a texture follows the flow exactly; beyond it, the texture slides."""
+_SKIN_HUES = (0.04, 0.1)  # the skin score ramps up across this range of log(red / green)
+_FEATURE_CONTRAST = (0.85, 1.35)  # the feature score ramps up across this relative contrast
+_FREE_STRETCH = 0.25  # maximum stretch at which a texture follows the flow without sliding
 
 
 def solid_mask(mask: np.ndarray) -> np.ndarray:
-    """Return the pixels of a thing as ``uint8``: all that its mask outlines at half level, less a feather all around it.
+    """Binarise a mask at half its maximum, and erode it by the width of its feather. Return ``uint8``.
 
-    A matte crumbles where its tracker is unsure. So small holes are filled, and small pieces are dropped unless they are near.
+    A matte breaks up where its tracker is unsure. So small holes are filled, and small islands far from the thing are dropped.
     """
     highest = mask.max()
     likely = (mask >= highest / 2).view(np.uint8)
-    crumb = _CRUMB_AREA * cv2.countNonZero(likely)
-    _fill_small(likely, crumb, 1)
+    speck_area = _SPECK_AREA * cv2.countNonZero(likely)
+    _fill_small(likely, speck_area, 1)
     is_full = mask >= _FULL_LEVEL * highest
     depth = cv2.distanceTransform(likely, cv2.DIST_L2, 3)
     beyond = cv2.distanceTransform((~is_full).view(np.uint8), cv2.DIST_L2, 3)
@@ -48,14 +47,18 @@ def solid_mask(mask: np.ndarray) -> np.ndarray:
     widest = min(feather, 2 + _MAX_FEATHER * min(cv2.boundingRect(likely)[2:]))
     # Every matte fades over one pixel, which is no feather.
     solid = ((depth > np.clip(3 * (feather - 1), 0, widest)) | is_full).view(np.uint8)
-    whole = solid.copy()
-    _fill_small(whole, crumb, 0)
-    reach = 1 + 4 * round(crumb**0.5)
-    return solid & cv2.dilate(whole, np.ones((reach, reach), np.uint8)) if whole.any() else solid
+    without_specks = solid.copy()
+    _fill_small(without_specks, speck_area, 0)
+    reach = 1 + 4 * round(speck_area**0.5)
+    return (
+        solid & cv2.dilate(without_specks, np.ones((reach, reach), np.uint8))
+        if without_specks.any()
+        else solid
+    )
 
 
 def _fill_small(mask: np.ndarray, area: float, level: int) -> None:
-    """Fill a mask's holes below some area with the level 1, or its pieces below that area with the level 0."""
+    """Fill a mask's holes (``level=1``) or erase its islands (``level=0``) that are smaller than ``area``, in place."""
     outlines, tree = cv2.findContours(mask, cv2.RETR_CCOMP, cv2.CHAIN_APPROX_SIMPLE)
     for outline, (*_, parent) in zip(outlines, tree[0], strict=True):
         if (parent >= 0) == level and cv2.contourArea(outline) < area:
@@ -65,8 +68,8 @@ def _fill_small(mask: np.ndarray, area: float, level: int) -> None:
 def inflate(inside: np.ndarray, unit: float) -> np.ndarray:
     """Inflate an outline like a balloon, and return x and y of its normal, and its thickness.
 
-    The root of the solution of Poisson's equation makes a disc a ball and a limb a cylinder, without the creases of a
-    distance transform.
+    The square root of the solution of Poisson's equation turns a disc into a ball and a limb into a cylinder, without the
+    creases of a distance transform.
     """
     neighbours = np.array([(0, 1, 0), (1, 1, 1), (0, 1, 0)], np.float32) / 5
     height = np.zeros((GRID // 16, GRID // 16), np.float32)
@@ -98,7 +101,7 @@ def light_bands(log_light: np.ndarray, inside: np.ndarray, unit: float) -> np.nd
 
 
 def steady_light(log_light: np.ndarray, earlier: np.ndarray) -> np.ndarray:
-    """Mix a thing's light with that of the frame before, which was warped onto it, as far as the two agree."""
+    """Blend a thing's log brightness with that of the warped previous frame, with less weight where the two differ."""
     change = earlier - log_light
     error = blur(change * change, max(1.0, max(log_light.shape) / GRID))
     return log_light + PREVIOUS_WEIGHT * np.exp(-error / _REAL_CHANGE**2) * change
@@ -131,7 +134,7 @@ def find_features(image: np.ndarray, inside: np.ndarray, unit: float) -> np.ndar
 
 
 def flow_around(inside: np.ndarray, figure: np.ndarray, earlier: np.ndarray) -> np.ndarray:
-    """Return the optical flow from a thing to the frame before. It is 0 far from the thing."""
+    """Return the backward optical flow around a thing, from the image ``figure`` to ``earlier``. It is 0 far from the thing."""
     flow = np.zeros((GRID, GRID, 2), np.float32)
     box = box_above(inside, 0, _FLOW_MARGIN) or np.s_[:, :]
     flow[box] = estimate_flow(figure[box], earlier[box], "rough")
@@ -172,7 +175,7 @@ def fit_scene_motion(flow: np.ndarray, inside: np.ndarray) -> np.ndarray:
 
 
 def blur_within(field: np.ndarray, weight: np.ndarray, sigma: float) -> np.ndarray:
-    """Blur a field with weights, and extend it over where they are 0."""
+    """Blur a field by normalised convolution, and inpaint it where the weights are 0."""
     if sigma > 4 and len(field) % 2 == 0:
         half = cv2.pyrDown(weight)
         mean = _multiply(cv2.pyrDown(_multiply(field, weight)), 1 / (half + 1e-12))
@@ -183,7 +186,7 @@ def blur_within(field: np.ndarray, weight: np.ndarray, sigma: float) -> np.ndarr
 
 
 def _inpaint(field: np.ndarray, weight: np.ndarray) -> np.ndarray:
-    """Extend a field ``[H, W]`` or ``[H, W, C]`` smoothly over where its weight is 0, by a pyramid."""
+    """Fill a field ``[H, W]`` or ``[H, W, C]`` smoothly where its weight is 0, using an image pyramid."""
     if len(field) < 2:
         return field
     coarse = cv2.pyrDown(weight)
@@ -198,7 +201,7 @@ def _multiply(field: np.ndarray, factor: np.ndarray) -> np.ndarray:
 
 
 def remap(field: np.ndarray, back: np.ndarray, *, cubic: bool = False) -> np.ndarray:
-    """Read a field at the positions ``back``, ``[h, w, 2]``."""
+    """Sample a field at the (x, y) positions ``back``, ``[h, w, 2]``."""
     how = cv2.INTER_CUBIC if cubic else cv2.INTER_LINEAR
     return cv2.remap(field, back, None, how, borderMode=cv2.BORDER_REPLICATE)  # pyright: ignore[reportCallIssue, reportArgumentType]
 

@@ -1,7 +1,7 @@
 """The *finishes* of materials, such as metal, glass or wool. Each is one function that lights a :class:`.shader.Unlit` surface.
 
-A ready material names its finish. A description gets the finish whose phrases CLIP finds nearest; a language model wrote
-those phrases. Lengths are in sizes of the thing, the root of its area.
+A built-in material names its finish. A user's description gets the finish whose phrases are nearest to it by CLIP; a language
+model wrote those phrases. Lengths are relative to the square root of the area of the *thing*, the object that is shaded.
 """
 
 from collections.abc import Callable
@@ -18,16 +18,16 @@ from soundini.rendering.materials.patterns import channels, look_up, read_tiled,
 from soundini.rendering.materials.shader import FACE_SPARING, Finish, Shaded, Unlit
 
 _EMBER_COLOUR = (1.0, 0.25, 0.035)
-_DEEP_WATER_COLOUR = (0.25, 0.6, 1.0)  # of the light that passes a colourless liquid
+_DEEP_WATER_COLOUR = (0.25, 0.6, 1.0)  # tint of light that passes through a colourless liquid
 _STITCH_WIDTH = 0.085
-_REFRACTION_SHIFT = 0.16  # of what is seen through a clear thing, where it is steepest
+_REFRACTION_SHIFT = 0.16  # maximum displacement of the scene behind a transparent material
 _RING_SPACING = 0.05  # between two growth rings of wood
 
 FINISHES: dict[str, Finish] = {}
 
 
 def finish(phrases: str, **fields: Any) -> Callable[[Callable[[Unlit], Shaded]], Finish]:
-    """Register a function in :data:`FINISHES`, with its phrases joined by commas, and other fields of :class:`Finish`."""
+    """Return a decorator that adds a function to :data:`FINISHES`, with comma-separated ``phrases`` and ``Finish`` fields."""
 
     def enter(apply: Callable[[Unlit], Shaded]) -> Finish:
         FINISHES[apply.__name__] = Finish(apply, tuple(phrases.split(", ")), **fields)
@@ -161,14 +161,14 @@ def dull(surface: Unlit) -> Shaded:
 
 
 def _diffuse(surface: Unlit) -> np.ndarray:
-    """Return soft light, for a material whose reflections show its form."""
+    """Return soft diffuse light, for a material whose shape is already visible from its reflections."""
     lambert = 0.25 + 1.2 * np.maximum((surface.key_cosine + 0.35) / 1.35, 0) ** 2
     falling = lambert * np.exp(surface.log_light)
     return surface.albedo * (falling / (0.65 + 0.35 * falling))
 
 
 def _side_lit(surface: Unlit) -> np.ndarray:
-    """Return light that shows the form through a pattern: from the side, with dark hollows and a dark outline."""
+    """Return diffuse side light with dark hollows and a dark outline, so that the shape stays visible under a pattern."""
     body = surface.body
     lambert = 0.12 + 1.5 * np.maximum((surface.key_cosine + 0.2) / 1.2, 0) ** 2
     hollows = np.minimum(0.35 * body.bands[:2].sum(0), 0)
@@ -186,14 +186,14 @@ def _charred(surface: Unlit) -> np.ndarray:
 
 
 def _gloss(surface: Unlit, highlights: float = 0.02) -> np.ndarray:
-    """Return what a varnish reflects."""
+    """Return the specular reflection of a clear coat."""
     around, lamps = surface.reflections
     fresnel = 0.03 + 0.9 * ((1 - surface.normal_z) ** 2) ** 2
     return fresnel * (around + 0.25) + highlights * surface.pattern_weight * lamps**2
 
 
 def _transmitted(surface: Unlit, share: float) -> np.ndarray:
-    """Return the light of a material through which some share of the scene is seen."""
+    """Return the light of a refracting material whose transparency is ``share``."""
     body = surface.body
     refracted = body.position + _REFRACTION_SHIFT * body.unit * surface.normal
     behind = look_up(body.behind, refracted) ** 2
@@ -207,7 +207,7 @@ def _transmitted(surface: Unlit, share: float) -> np.ndarray:
 
 
 def _with_waves(surface: Unlit, *, slope: float, speed: float) -> tuple[Unlit, np.ndarray]:
-    """Let waves run down a surface, and return their caustics too."""
+    """Add waves that run down a surface. Return the new surface and the waves' caustics."""
     skin, weight = surface.skin, surface.pattern_weight
     down = channels(0.0, speed * surface.seconds)
     stretched = channels(0.8, 0.45)
@@ -224,7 +224,7 @@ def _with_waves(surface: Unlit, *, slope: float, speed: float) -> tuple[Unlit, n
 
 
 def _with_tufts(surface: Unlit, length: float) -> Unlit:
-    """Let tufts of some relative length stand out from a surface, as on fur or moss."""
+    """Add tufts, as on fur or moss. ``length`` is relative to :data:`FRINGE`."""
     body, weight = surface.body, surface.pattern_weight
     tufts = weight * read_tiled(patterns.clouds(texels_for(body.pixels))[1:], surface.skin)[0]
     return replace(
@@ -235,7 +235,7 @@ def _with_tufts(surface: Unlit, length: float) -> Unlit:
 
 
 def _rings(surface: Unlit) -> np.ndarray:
-    """Return the colour of growth rings, which bend around the form as in a carving. Those of a few pixels fade."""
+    """Return the tint of wood's growth rings, which bend around the shape as in a carving. Rings of a few pixels fade out."""
     body, skin = surface.body, surface.skin
     noise = patterns.clouds(texels_for(2 * body.pixels))
     bend, fibres = read_tiled(noise, skin * channels(0.4, 0.12))
@@ -246,7 +246,7 @@ def _rings(surface: Unlit) -> np.ndarray:
 
 
 def _grown_matte(body: Body, share: np.ndarray) -> np.ndarray:
-    """Return the matte of a thing that stands out by some share of :data:`FRINGE`."""
+    """Return a thing's matte, dilated by the fraction ``share`` of :data:`FRINGE`."""
     return np.maximum(body.matte, ((share * FRINGE - body.outside) * body.pixels + 0.5).clip(0, 1))
 
 
@@ -259,7 +259,7 @@ def _veins(skin: np.ndarray) -> np.ndarray:
 
 
 def _stitches(skin: np.ndarray, pixels: float) -> np.ndarray:
-    """Return the log brightness of columns of V-shaped stitches. Those of a few pixels fade, because they would glitter."""
+    """Return the log brightness of columns of V-shaped stitches. Stitches only a few pixels wide fade out, to avoid aliasing."""
     across, down = skin / _STITCH_WIDTH
     aside = np.abs(2 * (across - np.floor(across)) - 1)
     yarn = np.sin(np.pi * aside) * np.abs(np.sin(np.pi * (1.3 * down + 1.1 * aside)))
@@ -277,7 +277,7 @@ def _cracks(skin: np.ndarray, normal_z: np.ndarray) -> np.ndarray:
 def _glow(
     surface: Unlit, *, crust: float = 0.0, embers: float = 0.0, speed: float = 0.0
 ) -> np.ndarray:
-    """Return the light of a melt between plates of crust. It is hottest in the thing's folds, and where the texture is bright.
+    """Return the glow of molten matter between plates of crust. It is hottest in folds, and where the texture is bright.
 
     Args:
         crust: how much of the light comes from cracks, rather than from the thing's outline and folds.

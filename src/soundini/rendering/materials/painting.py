@@ -1,6 +1,6 @@
 """Paint a stream of frames with materials.
 
-A *thing*, such as a person, is followed and lit by the shader. A *surface*, such as the ground, is covered with tiles.
+A *thing*, such as a person, is tracked and lit by the shader. A *surface*, such as the ground, is covered with a tiled texture.
 """
 
 from collections.abc import Callable
@@ -27,23 +27,23 @@ from soundini.scene.stock import exposure_of
 from soundini.sound.hearing.looks import is_sky, is_water
 from soundini.sound.hearing.table import Look
 
-PAINTING_SECONDS = 0.2  # of processor time for a frame of a million pixels; see bench/edit.py
-PAINTING_BYTES = 280  # that a pixel takes at most while it is painted
+PAINTING_SECONDS = 0.2  # processor time per megapixel of a frame; see bench/edit.py
+PAINTING_BYTES = 280  # peak memory per pixel while a frame is painted
 _BRIDGED_FRAMES = 9
-"""Frames of a pause through which a region is still followed, so that a texture stays in place from beat to beat."""
+"""Tracking continues through pauses shorter than this, so that a texture stays in place from beat to beat."""
 _PARSING_STEP = 4 * KEYFRAME_STEP
-"""Frames after which the parser is asked again whether a thing is a person. It has seen the keyframes for the region."""
+"""Frames between checks of whether a thing is a person. They fall on keyframes, which are already parsed for the region."""
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
 class Painting:
-    """How the frames of one sound are painted.
+    """Paints the frames of one sound.
 
     Args:
-        materials: by their names in the course. A sampler of new textures adds each before its first frame.
-        name: of the material that is shown most, and ``look`` how that material moves on a surface.
+        materials: the materials by name. If textures are sampled, each material is added before its first frame.
+        name: the name of the material that is shown most. ``look`` describes how that material moves on a surface.
         is_thing: tells whether the region of a shot is a thing. Otherwise it is a surface.
-        is_continuous: whether the frames follow each other. Those of a preview may not.
+        is_continuous: whether the frames are consecutive. A preview may skip frames.
     """
 
     course: MaterialCourse
@@ -56,15 +56,15 @@ class Painting:
 
     @property
     def is_shaded(self) -> bool:
-        """Whether the region is a thing where it is first seen."""
+        """Whether the region gets the shader in the first shot that has a mask."""
         return self._shades(self.placements.first)
 
     def select(self, frames: list[int], *, neighbours: bool) -> Painting:
         return replace(self, course=self.course[frames], is_continuous=neighbours)
 
     def needs_mattes(self, cues: Cues, is_masked: np.ndarray) -> np.ndarray:
-        """Return whether each frame needs the scene's mattes. Without figures in front, a few frames of each shot do."""
-        is_read = is_masked & self._is_followed()
+        """Return whether each frame needs the scene's mattes. Without figures in front, a few frames per shot suffice."""
+        is_read = is_masked & self._is_tracked()
         if not self.is_continuous:
             return is_read
         is_fluid = is_water(self.look) or is_sky(self.look)
@@ -83,18 +83,18 @@ class Painting:
     def run(
         self, stream: Stream, cues: Cues, spent: Callable[[float], None] | None = None
     ) -> Stream:
-        """Paint the frames. While one is shaded, its thing is followed into the next.
+        """Paint the frames. One frame is shaded in another thread while the thing is tracked into the next.
 
         Args:
             spent: is called with the seconds that each frame takes.
         """
-        is_followed, borders = self._is_followed(), set(self._run_starts(cues))
+        is_tracked, borders = self._is_tracked(), set(self._run_starts(cues))
         tiles = cache(lambda name, grain: Tile.of(self.materials[name].texture.colours(grain)))
         follower = None
 
         def begin(frame: Frame, row: int) -> Callable[[], Frame]:
             nonlocal follower
-            if not is_followed[row]:
+            if not is_tracked[row]:
                 return lambda: frame
             at = PlacedFrame(frame, cues[[row]], self.placements.of_frame(int(cues.frames[row])))
             if row in borders:
@@ -108,7 +108,7 @@ class Painting:
         return edit_in_threads(stream, len(cues), begin, 1, spent)
 
     def _shades(self, placement: Placement) -> bool:
-        """Return whether a region gets the shader. A plain backdrop has no form for it, and would mirror one flat colour."""
+        """Return whether a region gets the shader. A plain backdrop does not: it has no shape, and would reflect one colour."""
         return placement.is_a(self.is_thing) and not placement.is_backdrop
 
     def _begin_tiles(
@@ -151,19 +151,19 @@ class Painting:
             edited = lit if spills else cv2.blendLinear(lit, edited, frame.mask, 1 - frame.mask)
         return at.with_opaque_edit(edited, occluders, frame.mask if cover >= 1 else None)
 
-    def _is_followed(self) -> np.ndarray:
-        """Return whether the region is followed in each frame: while a material shows, and through short pauses."""
+    def _is_tracked(self) -> np.ndarray:
+        """Return whether the region is tracked in each frame: while a material is visible, and through short pauses."""
         is_shown = (self.course.strength > 0).view(np.uint8)[None]
         return cv2.morphologyEx(is_shown, cv2.MORPH_CLOSE, np.ones((1, _BRIDGED_FRAMES)))[0] > 0
 
     def _run_starts(self, cues: Cues) -> list[int]:
-        """Return the indices of the frames at which following begins anew, and then the number of frames."""
+        """Return the indices of the frames at which tracking restarts, followed by the number of frames."""
         if not self.is_continuous:
             return list(range(len(cues) + 1))
-        changes = np.flatnonzero(np.diff(self._is_followed())) + 1
+        changes = np.flatnonzero(np.diff(self._is_tracked())) + 1
         return sorted({*cues.shot_borders, *changes.tolist()})
 
 
 def _find_occluders(placement: Placement) -> tuple[str, ...]:
-    """Return the kinds of figure that a mask does not already leave out."""
+    """Return the kinds of figure that must be put back in front of the material, because the mask does not exclude them."""
     return () if placement.is_outlined or placement.is_a(outlines_thing) else placement.occluders

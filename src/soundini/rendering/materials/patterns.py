@@ -1,6 +1,6 @@
-"""Fixed lookup tables for the finishes of materials: noise, cracks, veins, and the lights that a mirror shows.
+"""Fixed lookup tables for shading materials: noise, cracks, veins, and an environment map for reflections.
 
-Tables are ``float32 [C, h, w]``. Those that repeat are *closed*: their first row and column stand again at the end.
+Tables are ``float32 [C, h, w]``. Tileable tables are *closed*: their first row and column are repeated at the end.
 """
 
 import math
@@ -14,13 +14,13 @@ from PIL import Image
 
 from soundini.base.seeds import stable_seed
 
-_SIDE = 512  # of each pattern, in texels
-_CRACK_CELLS = 9  # along a side of the pattern of cracks
+_SIDE = 512  # side of each pattern, in texels
+_CRACK_CELLS = 9  # voronoi cells per side of the crack pattern
 _LAMPS = ((-0.42, -0.5, 0.2, 0.13, 5), (0.62, -0.22, 0.07, 0.3, 3), (-0.8, 0.2, 0.05, 0.3, 1.5))
-"""Lamps that a mirror shows: x and y of the normal that faces each, its width and height, and its brightness."""
+"""Lamps of the environment map: x and y of the normal that reflects each lamp, then its width, height and brightness."""
 _SURROUND_NORMALS = (-1, -0.6, -0.3, 0.0, 0.1, 0.3, 0.6, 1)
 _SURROUND_BRIGHTNESS = (0.55, 0.9, 0.35, 1.1, 0.04, 0.1, 0.5, 0.12)
-"""What a mirror shows at each of those y of its normal: sky, a dark horizon, and the ground."""
+"""Brightness of the environment map at each of those y components of the normal: sky, a dark horizon, and the ground."""
 
 
 def channels(*values: float) -> np.ndarray:
@@ -43,18 +43,18 @@ def look_up(table: np.ndarray, positions: np.ndarray) -> np.ndarray:
 
 
 def read_tiled(tile: np.ndarray, uv: np.ndarray) -> np.ndarray:
-    """Read a closed tile at positions in tiles."""
+    """Sample a closed tile with wrap-around, at coordinates in which 1 is one tile."""
     return _interpolate(tile, (uv - np.floor(uv)) * (tile.shape[-1] - 1))
 
 
 def closed(tile: np.ndarray) -> np.ndarray:
-    """Add a row and a column, so that the last texel is _interpolate with the first."""
+    """Append the first row and column, so that interpolation wraps around from the last texel to the first."""
     return np.pad(tile, ((0, 0), (0, 1), (0, 1)), mode="wrap")
 
 
 def texels_for(pixels: float) -> int:
-    """Return the most texels that a tile may have without aliasing, when it is shown at so many pixels a side."""
-    step = 2 ** max(0, int(pixels).bit_length() - 5)  # so that the next frames find the same table
+    """Return the maximum side in texels at which a tile does not alias when it is shown ``pixels`` wide."""
+    step = 2 ** max(0, int(pixels).bit_length() - 5)  # quantised, so later frames hit the cache
     return max(4, step * round(1.2 * pixels / step))
 
 
@@ -66,7 +66,7 @@ def shrunk(tile: np.ndarray, side: int) -> np.ndarray:
 
 
 def slopes(field: np.ndarray) -> np.ndarray:
-    """Return the differences of a field that repeats, to the right and downwards."""
+    """Return the central differences of a tileable field in x and y."""
     return np.stack([np.roll(field, -1, axis) - np.roll(field, 1, axis) for axis in (1, 0)]) / 2
 
 
@@ -75,7 +75,7 @@ def _table(planes: Iterable[np.ndarray]) -> np.ndarray:
 
 
 def _gaussian(number: int, count: int) -> np.ndarray:
-    """Draw the numbers that ``torch.randn`` would draw. The ready materials were designed with the patterns that these give."""
+    """Reproduce ``torch.randn`` for the seed ``number``. The built-in materials were designed with exactly these patterns."""
 
     def normal(bits: np.ndarray) -> np.ndarray:
         first, second = (bits.reshape(-1, 2, 8) % 2**24 / 2**24).swapaxes(0, 1)
@@ -84,12 +84,12 @@ def _gaussian(number: int, count: int) -> np.ndarray:
 
     generator = np.random.RandomState(stable_seed(0, number, 0) % 2**32)
     bits = generator.randint(2**32, size=count + 16, dtype=np.uint32)
-    whole = normal(bits[: count - count % 16])
-    return np.concatenate([whole[: count - 16], normal(bits[count:])]) if count % 16 else whole
+    draws = normal(bits[: count - count % 16])
+    return np.concatenate([draws[: count - 16], normal(bits[count:])]) if count % 16 else draws
 
 
 def _noise(number: int, lowest: float, highest: float) -> np.ndarray:
-    """Make noise of unit deviation between two frequencies. Each octave is half as strong."""
+    """Return band-pass noise with a standard deviation of 1, seeded by ``number``. Each octave is half as strong as the last."""
     frequency = np.hypot(np.fft.fftfreq(_SIDE)[:, None], np.fft.rfftfreq(_SIDE)) * _SIDE
     gain = np.exp(-((frequency / highest) ** 2)) * frequency**2 / (frequency**4 + lowest**4)
     noise = np.fft.irfft2(np.fft.rfft2(_gaussian(number, _SIDE**2).reshape(_SIDE, _SIDE)) * gain)
@@ -98,7 +98,7 @@ def _noise(number: int, lowest: float, highest: float) -> np.ndarray:
 
 @lru_cache(maxsize=4)
 def clouds(side: int | None = None) -> np.ndarray:
-    """Return rough noise and fine noise, with at most ``side`` texels a side."""
+    """Return two channels of noise, coarse and fine, with at most ``side`` texels per side."""
     return _clouds() if side is None else shrunk(_clouds(), side)
 
 
@@ -116,7 +116,7 @@ def waves() -> np.ndarray:
 
 @cache
 def lines() -> np.ndarray:
-    """Return the distance to the nearest crack of a Voronoi pattern in its cells, and a field whose zeros are veins."""
+    """Return two channels: the distance to the nearest edge of a Voronoi pattern (cracks), and a field whose zeros are veins."""
     positions = np.indices((_SIDE, _SIDE))[::-1] / _SIDE
     bent = _CRACK_CELLS * positions + 0.13 * np.stack([_noise(3, 5, 70), _noise(4, 5, 70)])
     jitter = _gaussian(5, 2 * _CRACK_CELLS**2).reshape(2, _CRACK_CELLS, _CRACK_CELLS)
@@ -133,12 +133,12 @@ def lines() -> np.ndarray:
 
 @cache
 def studio() -> np.ndarray:
-    """Return the brightness of the surroundings and that of the lamps, by the x and y of a mirror's normal."""
+    """Return the environment map, indexed by a normal's x and y: the brightness of the surroundings, and that of the lamps."""
     x, y = np.meshgrid(*[np.linspace(-1, 1, 96)] * 2)
     around = np.interp(y + 0.12 * np.sin(4 * x + 0.6), _SURROUND_NORMALS, _SURROUND_BRIGHTNESS)
     lamps = sum(
         brightness * np.exp(-((((x - left) / wide) ** 2 + ((y - top) / high) ** 2) ** 1.5))
         for left, top, wide, high, brightness in _LAMPS
     )
-    # The floor keeps out denormal numbers, which are slow.
+    # The lower bound avoids denormal numbers, which are slow.
     return np.array([around, np.maximum(lamps, 1e-6)], np.float32)

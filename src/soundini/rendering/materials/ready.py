@@ -31,7 +31,7 @@ def plan_ready(
 ) -> Painting:
     """Plan to paint the material that the recipe's text names, or else the materials of the sound.
 
-    Figures get the shader. So does any region if the material is nothing without its finish: as a flat tile, gold is only
+    Figures always get the shader. Other regions get it if the material depends on its shading: as a flat tile, gold is only
     yellow.
 
     Raises:

@@ -6,7 +6,7 @@ import numpy as np
 from soundini.base.pixels import grey, lerp, smoothstep
 
 _BLURRED_STEEPNESS = (2.6, 1.9)
-"""Steepness of an outline over two pixels, relative to that over ten, between which it comes to count as blurred."""
+"""An outline goes from sharp to blurred across this range of its gradient over two pixels, divided by its gradient over ten."""
 _MAX_RIM_PIXELS = 10
 
 
@@ -15,7 +15,7 @@ def remove_rim(image: np.ndarray, outside: np.ndarray, reach: float) -> np.ndarr
 
     Args:
         outside: the distance of each pixel from the thing, in pixels.
-        reach: the largest such distance at which a pixel may change.
+        reach: the maximum distance from the thing at which a pixel may change.
     """
     reach = min(reach, _MAX_RIM_PIXELS)
     rows, columns = np.divmod(np.flatnonzero((outside > 0) & (outside < reach)), outside.shape[1])
@@ -39,9 +39,9 @@ def remove_rim(image: np.ndarray, outside: np.ndarray, reach: float) -> np.ndarr
     grid = len(outside) // 4 + 1, outside.shape[1] // 4 + 1
     cells = rows // 4 * grid[1] + columns // 4
     sums = (np.bincount(cells, each, grid[0] * grid[1]).reshape(grid) for each in steps)
-    steepest, whole = (cv2.blur(each, (5, 5)).take(cells) for each in sums)
+    steepest, overall = (cv2.blur(each, (5, 5)).take(cells) for each in sums)
     beyond = index_at(reach)
-    is_blurred = smoothstep(steepest / (whole + 1e-3), *_BLURRED_STEEPNESS)
+    is_blurred = smoothstep(steepest / (overall + 1e-3), *_BLURRED_STEEPNESS)
     share = is_blurred * (outside.take(beyond) > distance)
     cleaned = image.copy()
     rim, background = image[rows, columns].astype(np.float32), cleaned.reshape(-1, 3)[beyond]

@@ -1,7 +1,7 @@
-"""The shader, which lights a thing, such as a person or a car, as if it were made of a material.
+"""The shader, which lights a *thing*, such as a person or a car, as if it were made of a material.
 
-Light is linear here: the square of a colour. Arrays hold the measured pixels of a :class:`.body.Body`, channels first.
-Lengths are in sizes of the thing, the root of its area.
+Light is linear here, approximated as the square of a colour. Arrays hold the pixels of a :class:`.body.Body`, channels first.
+Lengths are relative to the thing's *size*, the square root of its area.
 """
 
 from collections.abc import Callable
@@ -17,24 +17,23 @@ from soundini.rendering.materials.body import Body
 from soundini.rendering.materials.patterns import channels, look_up, read_tiled, texels_for
 from soundini.rendering.materials.texture import Texture
 
-FACE_SPARING = 0.72  # share of patterns, waves and cracks that a face is spared
-_TILE_SIDE = 0.8  # of the texture, in sizes of the thing
-_DETAIL_SCALE = 2.7
-"""Times by which its second layer is finer, on a thing that magnifies the texture."""
-_BAND_GAINS = (0.42, 0.4, 0.22)  # on the thing's filmed light, from fine to broad
-_BAND_GAINS_IN_FACE = (0.95, 0.85, 0.4)  # higher, because these bands draw the face
-_KEY_LIGHT = (-0.42, -0.62, 0.66)  # direction to the light that gives a dull thing its form
+FACE_SPARING = 0.72  # fraction by which patterns, waves and cracks are weakened on a face
+_TILE_SIDE = 0.8  # side of one tile of the texture, relative to the thing's size
+_DETAIL_SCALE = 2.7  # frequency of a second texture layer, added when the texture is magnified
+_BAND_GAINS = (0.42, 0.4, 0.22)  # gains on the thing's original shading, from fine to broad
+_BAND_GAINS_IN_FACE = (0.95, 0.85, 0.4)  # higher, to keep the facial features
+_KEY_LIGHT = (-0.42, -0.62, 0.66)  # direction to the key light, which shades matte materials
 
 
 @dataclass(frozen=True)
 class Shaded:
-    """A thing that is all of one material.
+    """The result of shading a whole thing with one material.
 
     Args:
         colours: in [0, 1].
-        matte: where the material is. Tufts stand out from the thing.
+        matte: the material's alpha. Tufts extend beyond the thing's outline.
         emitted: the light that the material gives off, if it glows.
-        hue: its mean light, with the strongest channel at 1.
+        hue: the material's mean linear colour, scaled so that its largest channel is 1.
     """
 
     colours: np.ndarray
@@ -45,13 +44,13 @@ class Shaded:
 
 @dataclass(frozen=True)
 class Finish:
-    """How a material takes light. :mod:`.finishes` has them all.
+    """How a material responds to light. :mod:`.finishes` defines all finishes.
 
     Args:
-        phrases: materials that have this finish.
+        phrases: names of materials that have this finish.
         pattern: the contrast of the texture, 0 to 1.
-        bump: the slope that the texture gives the surface.
-        detail: how much of the thing's finest details stays, 0 to 1.
+        bump: the strength of the bump map that is derived from the texture.
+        detail: the fraction of the thing's finest detail that is kept, 0 to 1.
         glows: whether the material lights the scene.
         is_clear: whether the scene behind the thing shows through.
     """
@@ -67,7 +66,7 @@ class Finish:
 
 @dataclass(frozen=True)
 class Material:
-    """A texture in its colour, and a finish."""
+    """A coloured texture and a finish."""
 
     texture: Texture
     finish: Finish
@@ -75,14 +74,14 @@ class Material:
 
 @dataclass(frozen=True, eq=False)
 class Unlit:
-    """A material on a thing, before it is lit. A finish replaces some of the fields, and adds up light from the properties.
+    """A material on a thing, before lighting. A finish adjusts the fields, and computes its light from the properties.
 
     Args:
-        seconds: for which the material has been moving.
+        seconds: the material's animation time.
         skin: the texture coordinates of each pixel.
-        slide: an offset on them, for a texture that flows.
-        tilt: is added to the slope of the surface.
-        lift: is added to the logarithm of the thing's filmed light.
+        slide: an offset on the texture coordinates, for a texture that flows.
+        tilt: an offset on the slope of the surface.
+        lift: an offset on the log brightness of the thing's original shading.
         dye: a factor on the material's colour.
     """
 
@@ -108,7 +107,7 @@ class Unlit:
 
     @cached_property
     def pattern(self) -> np.ndarray:
-        """The logarithm of the material's ratio to its mean light."""
+        """The log ratio of the texture to its mean colour, per pixel."""
         return self._read_relief(slice(3))
 
     @cached_property
@@ -118,7 +117,7 @@ class Unlit:
 
     @cached_property
     def log_light(self) -> np.ndarray:
-        """The logarithm of the thing's filmed light and shade."""
+        """The thing's original shading, as log brightness."""
         finish = self.finish
         gains = channels(*_BAND_GAINS) * channels(finish.detail, 1 + 0.5 * finish.pattern, 1)
         gains = lerp(gains, channels(*_BAND_GAINS_IN_FACE), self.body.face)
@@ -146,7 +145,7 @@ class Unlit:
 
     @cached_property
     def reflections(self) -> tuple[np.ndarray, np.ndarray]:
-        """What a mirror would show: a studio in the colours of the scene, and its lamps."""
+        """The mirror reflections of a studio environment map: its surroundings, tinted by the scene, and its lamps."""
         around, lamps = patterns.studio()
         scene = np.stack([cv2.resize(plane**2 + 0.05, around.shape) for plane in self.body.scene])
         shown = look_up(np.stack([*around * (scene / scene.mean()) ** 0.45, lamps]), self.normal)
@@ -162,7 +161,7 @@ class Unlit:
         return Shaded(colours, self.matte, emitted, self.texture.mean / self.brightest)
 
     def _read_relief(self, planes: slice) -> np.ndarray:
-        """Read some planes of the texture's relief at each pixel of the thing."""
+        """Sample the channels ``planes`` of :meth:`Texture.relief` at each pixel of the thing."""
         uv = (self.skin + self.slide) / _TILE_SIDE
         pixels = _TILE_SIDE * self.body.pixels
         values = read_tiled(self.texture.relief(texels_for(pixels))[planes], uv)
@@ -178,7 +177,7 @@ def shade(
     """Light a thing as if it were all of one material.
 
     Args:
-        seconds: for which the material has been moving.
+        seconds: the material's animation time.
         ripple: the slope of a wave that runs through the thing.
     """
     surface = Unlit(material.texture, material.finish, body, seconds, body.skin, body.matte)

@@ -1,8 +1,8 @@
-"""The texture of a material: a tile that repeats without a seam, decoded from a latent that guided sampling has made.
+"""The texture of a material: a seamless tile, decoded from a latent that was made by guided sampling.
 
-A latent, ``[3, side, 1.5 side]``, is a pyramid that is packed like a mipmap: the finest level on the left, the others below
-each other on the right. Two cells after the last level hold the mean colour and the *toning*, the slope by which colour
-follows brightness. All its numbers have unit deviation.
+A latent, ``[3, side, 1.5 side]``, is an image pyramid packed like a mipmap: the finest level on the left, the others stacked on
+the right. Two entries after the last level hold the mean colour and the *toning*, the slope of colour against brightness. All its
+values have a standard deviation of 1.
 """
 
 from collections.abc import Iterator, Sequence
@@ -23,16 +23,14 @@ CHROMA = (0.15, 0.35, 0.5, 0.5, 0.45, 0.35, 0.25)
 """Standard deviation of the colour in each level, as a share of that of the brightness."""
 TINT = (0.04, 0.12, 0.09)  # standard deviation of the mean colour along the colour axes
 TONING = 0.04  # standard deviation of the toning
-ZERO = 128
-"""Grey level that stands for 0 in a texture's file, which has the channels below each other."""
+ZERO = 128  # grey level that encodes 0 in a texture's file, which stacks the channels vertically
 COLOUR_AXES = ((0.56, 0.31, 0.05), (0.58, 0.0, -0.17), (0.58, -0.31, 0.10))
 """Red, green and blue of the principal axes of colours in photographs: brightness, blue to red, and green to magenta."""
 _FINE_LEVELS = 3
-MAX_CHROMA = 2.5  # along the two axes of colour; it is approached smoothly
-GREEN = 0.3
-"""Share by which green is stronger than its axis says, and magenta weaker, as in nature."""
+MAX_CHROMA = 2.5  # soft limit on the magnitude along the two chroma axes
+GREEN = 0.3  # fraction by which green is boosted and magenta reduced, as in natural images
 MEAN_BRIGHTNESS = -0.15
-SHADOW = 0.5  # brightness below which colours fade, or CLIP would make every shadow violet
+SHADOW = 0.5  # darker colours are desaturated, or CLIP would make every shadow violet
 
 
 def cells(side: int) -> Iterator[tuple[slice, slice]]:
@@ -48,7 +46,7 @@ def cells(side: int) -> Iterator[tuple[slice, slice]]:
 
 
 def tint_of(colour: Sequence[int]) -> np.ndarray:
-    """Return the cell of a latent for a mean colour, 0 to 255. One that is dark or very vivid comes out duller."""
+    """Return the latent's entry for a mean RGB colour from 0 to 255. Dark or very vivid colours decode duller."""
     shares = np.clip(np.divide(colour, 255), 0.01, 0.99)
     mean = np.linalg.solve(COLOUR_AXES, np.log(shares / (1 - shares)) / 2 - MEAN_BRIGHTNESS)
     mean[1:] /= np.sqrt(max(0.15, 1 - np.square(mean[1:]).sum() / MAX_CHROMA**2))
@@ -80,7 +78,7 @@ class Texture:
         return cls(latent)
 
     def colours(self, grain: float = 1.0) -> np.ndarray:
-        """Decode the tile, ``[3, side, side]`` in [0, 1], with a factor on its finest levels."""
+        """Decode the tile, ``[3, side, side]`` in [0, 1]. ``grain`` scales the finest levels of the pyramid."""
         *levels, tint, toning = (self.latent[:, y, x] for y, x in cells(self.side))
         field = np.zeros_like(levels[-1])
         for number, level in reversed(list(enumerate(levels))):
@@ -108,7 +106,7 @@ class Texture:
     @cached_property
     def _finest_relief(self) -> np.ndarray:
         ratios = self._log_light - np.log(self.mean)
-        # Blotches would hide the form of a thing.
+        # Weaken the low frequencies, because blotches would hide an object's shape.
         coarse = closed(averaged(ratios, self.side // 8))
         steps = np.arange(self.side) * 8 / self.side
         spread = np.maximum(1 - np.abs(steps[:, None] - np.arange(9)), 0).astype(np.float32)
@@ -117,5 +115,5 @@ class Texture:
         return np.concatenate([ratios - 0.6 * blotches, slope])
 
     def _relief(self, side: int) -> np.ndarray:
-        """Return a repeating table of at most ``side`` texels: 3 planes of the log ratio to the mean light, and 2 of slope."""
+        """Return a tileable table with a side of at most ``side``: 3 channels of log ratio to the mean colour, and 2 of slope."""
         return closed(shrunk(self._finest_relief, side))

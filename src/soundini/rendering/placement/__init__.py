@@ -1,1 +1,1 @@
-"""Decide where an edit stands in each shot. Effects, materials, sampling and the web app all read that here."""
+"""Decide where an edit goes in each shot. Effects, materials, sampling and the web app all use these decisions."""

@@ -1,6 +1,6 @@
-"""Mattes for a surface whose region is not the ground or the sky that it needs, such as a sea in a shot without a floor.
+"""Fallback mattes for a surface whose region is not the ground or the sky that it needs, such as a sea in a shot without a floor.
 
-The surface then lies on whatever ground or sky the frame has, or else in a *band* along the frame's bottom or top.
+The surface then covers whatever ground or sky the frame has, or else a horizontal *band* at the frame's bottom or top.
 """
 
 import numpy as np
@@ -22,15 +22,15 @@ MISSING = {
         {"option": Option("region")},
     ),
 }
-"""The warning for each part that a shot lacks."""
+"""The warning for a shot with too little ground or sky."""
 _EDGE_ROWS = {"ground": (0.6, 0.66), "sky": (0.5, 0.0)}
-"""Rows at which a band begins to show and at which it is opaque, in frame heights."""
+"""Rows between which a band goes from transparent to opaque, in frame heights."""
 _EDGE_CURVATURE = 0.06  # how much lower the ground's edge is at the frame's sides, in frame heights
 _EDGE_SWELL = 0.1  # range of the noise on that edge, in frame heights
 
 
 def band_of(part: str, size: tuple[int, ...], lowered: np.ndarray | float = 0.0) -> np.ndarray:
-    """Return the matte of the band for the ground or the sky, with its edge lowered by some frame heights."""
+    """Return the matte of the band for the ground or the sky. ``lowered`` moves its edge down, in frame heights."""
     rows = np.linspace(0, 1, size[0], dtype=np.float32)[:, None] + np.zeros(size[1], np.float32)
     return smoothstep(rows - np.float32(lowered), *_EDGE_ROWS[part])
 
@@ -53,7 +53,7 @@ def stand_in_matte(staging: Staging, scene: Scene, grown: float, *, swells: bool
 
 
 def _far_edge(scene: Scene, *, swells: bool) -> np.ndarray:
-    """Return how far a band's edge lies below its usual row in each column. A straight edge would look ruled."""
+    """Return the downward offset of a band's edge per column. A straight edge would look artificial."""
     height, width = scene.size
     columns = np.arange(width, dtype=np.float32)[None]
     positions = np.full_like(columns, scene.moment.camera[1]), columns

@@ -1,7 +1,7 @@
-"""Sort what the user has *kept* in front of an edit into overlays and parts of the scene.
+"""Split the mattes that the user has *kept* in front of an edit into overlays and objects in the scene.
 
-An *overlay*, such as a caption or a logo, lies over the footage: no light falls on it, and no water touches it. A kept figure
-stands in the scene, takes the edit's light, and may wade.
+An *overlay*, such as a caption or a logo, lies on top of the footage, and is not affected by the edit's light or water. A kept
+figure is part of the scene: the edit lights it, and water may cover its feet.
 """
 
 from collections.abc import Sequence
@@ -21,24 +21,22 @@ from soundini.scene.postproduction import OVERLAY
 from soundini.scene.shot import ShotFootage
 
 _WORKING_SIDE = 320  # longer side in pixels at which mattes are compared
-_STILL_FRAMES = 12
-"""For which an overlay stays unchanged before or after a frame; subtitles stay longer."""
-_ALPHA_NOISE = 0.25  # difference from which a mask has changed; a video of masks has some noise
-_BOX_JITTER = 0.015
-"""Frame heights by which the box of a tracked thing wavers although it stands still."""
-_MIN_CAMERA_MOVE = 0.05  # frame heights from which all that belongs to the scene must move too
-_RECTANGLE_FILL = 0.93  # share of its box from which a wide piece is a caption's band
-_MIN_SHARE_ON_FIGURE = 0.7  # of a piece that the parser takes for figures, if the piece is one
-_MIN_SHARE_OF_FIGURE = 0.5  # of those figures that the piece then covers
+_STILL_FRAMES = 12  # minimum time for which an overlay is unchanged; subtitles last longer
+_ALPHA_NOISE = 0.25  # minimum alpha difference for a real change; mask videos are noisy
+_BOX_JITTER = 0.015  # maximum jitter of a static object's tracked box, in frame heights
+_MIN_CAMERA_MOVE = 0.05  # camera motion in frame heights that visibly moves the whole scene
+_RECTANGLE_FILL = 0.93  # a wide component that fills this much of its box is a caption bar
+_MIN_SHARE_ON_FIGURE = 0.7  # minimum fraction of a kept figure that is parsed as figures
+_MIN_SHARE_OF_FIGURE = 0.5  # minimum fraction of those parsed figures that it covers
 
 
 @dataclass(frozen=True)
 class Kept:
-    """What is kept in one frame.
+    """The kept mattes of one frame.
 
     Args:
-        in_scene: the alpha of all but the overlay.
-        may_wade: the part of ``in_scene`` that is a figure, or moves.
+        in_scene: the alpha of everything except the overlay.
+        may_wade: the part of ``in_scene`` that may stand in water, because it is a figure or it moves.
     """
 
     overlay: Overlay | None
@@ -48,14 +46,14 @@ class Kept:
 
 @dataclass(frozen=True, eq=False)
 class KeptInShot:
-    """The kept mattes of a shot. Each is classified by itself, so that a caption does not join a figure that it touches."""
+    """The kept mattes of a shot. Each is classified separately, so that a caption is not merged with a figure that it touches."""
 
     footage: Footage
     shot: ShotFootage
     mattes: Sequence[KeptMatte]
 
     def of_frame(self, frame: int, size: tuple[int, int]) -> Kept:
-        """Sort what is kept in a frame of the video, at some height and width."""
+        """Classify the kept mattes of a frame, given by its number in the video. ``size`` is the result's height and width."""
         row, (height, width) = frame - self.footage.frames.start, size
         overlays, in_scene, may_wade = np.zeros((3, *size), np.float32)
         for matte, may_be_fixed in zip(self.mattes, self._may_be_fixed, strict=True):
@@ -68,12 +66,12 @@ class KeptInShot:
             may_wade = np.maximum(may_wade, alpha - fixed)
         if not overlays.any():
             return Kept(None, in_scene, may_wade)
-        overlay = Overlay(overlays)  # the parser takes a caption for a part of whoever touches it
+        overlay = Overlay(overlays)  # the parser merges a caption with any figure that touches it
         return Kept(overlay, overlay.fill(in_scene), overlay.fill(may_wade))
 
     @cached_property
     def _may_be_fixed(self) -> list[bool]:
-        """Whether each matte may be fixed in the frame. A matte from a file may, and is compared frame by frame."""
+        """Whether each matte may be static in the frame. Always true for a matte from a file, which is checked per frame."""
         return [each.way == "file" or self._keeps_its_box(each) for each in self.mattes]
 
     def _keeps_its_box(self, matte: KeptMatte) -> bool:
@@ -84,7 +82,7 @@ class KeptInShot:
         return bool(np.quantile(shifts, 0.9) <= _BOX_JITTER * len(matte.alpha[self.shot.first]))
 
     def _find_fixed(self, matte: KeptMatte, row: int) -> np.ndarray:
-        """Mark the pieces that are fixed in the frame and are no figures, and the overlays among them, ``[2, h, w]``."""
+        """Return two masks, ``[2, h, w]``: the static components that are not figures, and the overlays among them."""
         alpha = fit_within(matte.alpha[row], _WORKING_SIDE)
         grown = cv2.dilate((alpha > 0).view(np.uint8), SQUARE)
         count, labels, stats, _ = cv2.connectedComponentsWithStats(grown)
@@ -113,12 +111,12 @@ class KeptInShot:
 
     @cached_property
     def _figure_sizes(self) -> np.ndarray:
-        """The area of the figure that an early frame shows at each pixel, and 0 beside figures."""
+        """A map of an early frame that holds, at each pixel of a figure, that figure's area, and 0 elsewhere."""
         frame = next(iter(self.shot.copies))
         stage = self.shot.stage(frame)
-        whole = np.zeros_like(fit_within(self.mattes[0].alpha[self.shot.first], _WORKING_SIDE))
+        blank = np.zeros_like(fit_within(self.mattes[0].alpha[self.shot.first], _WORKING_SIDE))
         shares = total_share(self.footage.mattes.parts(self.shot.picture(frame)), *FOREGROUND)
-        figures = stage.framed(shrink(shares, stage.inside(whole).shape[::-1]), whole) > 0.5
+        figures = stage.framed(shrink(shares, stage.inside(blank).shape[::-1]), blank) > 0.5
         _, labels, stats, _ = cv2.connectedComponentsWithStats(figures.view(np.uint8))
         return figures * stats[:, cv2.CC_STAT_AREA][labels.astype(np.intp)]
 

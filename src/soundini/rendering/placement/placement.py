@@ -1,7 +1,7 @@
-"""The *placement* of one sound's edit in each shot: where it stands, how it moves with the camera, and what hides it.
+"""The *placement* of one sound's edit in each shot: where it goes, how it moves with the camera, and what occludes it.
 
-Effects, materials and sampling all ask it, so they agree. A sound's *picture* is what is shown for it, such as a sea, and its
-*look* describes that picture. A *site* is where a fire or a bolt stands, and a *layout* holds a frame's horizon and sites.
+Effects, materials and sampling all query it, so they agree. A *look* describes what is shown for a sound, such as a sea. A *site*
+is the position of a fire or a lightning bolt, and a *layout* holds a frame's horizon and sites.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -53,29 +53,29 @@ from soundini.scene.stock import motion_blur
 from soundini.sound.hearing.looks import blazes
 from soundini.sound.hearing.table import Look
 
-_SAMPLED_FRAMES = 3  # of a shot, in which the parser looks at a region
-_ZONES = (("sky",), ("ground", "water"))  # parts of the scene in which some sounds cannot be shown
-_MOSTLY = 0.75  # share of a region that puts it in a zone, and of the frame that is the whole scene
+_SAMPLED_FRAMES = 3  # frames per shot that are parsed to classify a region
+_ZONES = (("sky",), ("ground", "water"))  # scene parts in which some sounds cannot be shown
+_MOSTLY = 0.75  # minimum share of a region in a zone, or of the frame for a whole-scene region
 _BACKDROP_BORDER = 0.3
-"""Share of the frame's border that a plain backdrop covers. A shape that is painted on a wall covers less."""
+"""Minimum fraction of the frame's border that a plain backdrop covers. A shape that is painted on a wall covers less."""
 _SMALL_HOLE = 0.2
-"""Share of the frame up to which a mask only leaves something out, rather than choosing where the effect goes."""
-_PLANE_ROWS = 90  # of the masks that a plane is fitted to
+"""A mask that excludes less than this fraction of the frame only protects something, and does not position the effect."""
+_PLANE_ROWS = 90  # height in pixels of the masks that a plane is fitted to
 
 type _Save = Callable[[list[ShotLayout]], None]
 type _Planes = tuple[list[TiledPlane], Iterator[TiledPlane]]  # tracked so far, and still to come
 type RegionTest = Callable[[np.ndarray, np.ndarray], bool]
-"""Judges a region by the probabilities of the scene's parts in a frame, and by its mask between the black bars."""
+"""A predicate on a region. It takes a frame's scene-part probabilities and the region's mask, cropped to exclude black bars."""
 
 
 @dataclass(frozen=True, eq=False)
 class Placement:
-    """Where an edit stands in one shot. Frames have their numbers in the video. Each answer is found when it is first needed.
+    """The placement of an edit in one shot, computed lazily and cached. Frames are given by their numbers in the video.
 
     Args:
-        region: in all frames of the footage.
-        point: the frame of the shot in which the user pointed with ``effect.place``, and the point.
-        stagings: of the pictures that were asked about, or that a job has stored.
+        region: the edit's masks for all frames of the footage.
+        point: the user's point from ``effect.place``, preceded by the index of its frame in the shot.
+        stagings: how each look is shown in this shot; cached, or restored from a job.
     """
 
     footage: Footage
@@ -101,7 +101,7 @@ class Placement:
 
     @property
     def is_edited(self) -> bool:
-        """Whether the shot has a region. When soundini chooses the regions, it may spare a shot."""
+        """Whether the shot has a region. When soundini chooses the regions, it may skip a shot."""
         return bool(self._suited_parts) or not self.region.suited
 
     @property
@@ -111,7 +111,7 @@ class Placement:
 
     @property
     def is_given(self) -> bool:
-        """Whether the user's region says where the edit stands. Otherwise an effect finds its own site."""
+        """Whether the user's region sets the edit's position. Otherwise an effect chooses its own site."""
         if self.region.chosen and not self.region.is_object:
             return False
         return self.has_edge and not self.only_leaves_out
@@ -123,7 +123,7 @@ class Placement:
 
     @property
     def only_leaves_out(self) -> bool:
-        """Whether the region only spares something small, such as a logo or a subtitle."""
+        """Whether the region is the whole frame except for something small, such as a logo or a subtitle."""
         return not self.recipe.region.spread and self._first_mask_levels[1] > 1 - _SMALL_HOLE
 
     @cached_property
@@ -134,7 +134,7 @@ class Placement:
         return float(mask.min()), float(mask.mean())
 
     def samples(self) -> Iterator[tuple[np.ndarray, np.ndarray]]:
-        """Yield the arguments of a :data:`RegionTest` in a few early frames that have a mask. The survey parses the same ones."""
+        """Yield the arguments of a :data:`RegionTest` for a few early frames with a mask. The survey parses the same frames."""
         shot, region = self.shot, self.region
         frames = dict.fromkeys([*shot.views, *shot.copies])
         masked = (frame for frame in frames if region.bounds[shot.first + frame] is not None)
@@ -143,16 +143,16 @@ class Placement:
             yield self.footage.mattes.parts(shot.picture(frame)), mask
 
     def is_a(self, test: RegionTest) -> bool:
-        """Return whether the region is an object, or passes a test in any sampled frame. The parser loses figures in some."""
+        """Return whether the region is an object, or passes ``test`` in any sampled frame. The parser can miss figures."""
         if test not in self._verdicts:
             self._verdicts[test] = self.region.is_object or any(test(*x) for x in self.samples())
         return self._verdicts[test]
 
     @cached_property
     def zone(self) -> tuple[str, ...]:
-        """The parts of the sky or the ground, if the region lies in one of these. An object or a whole frame does not."""
+        """The entry of ``_ZONES``, sky or ground, that contains the region, or ``()``. An object or a whole frame has none."""
         region = self.region
-        if region.named:  # the parser can see something else in a small copy of the frame
+        if region.named:  # trust the name; the parser may misread a downscaled frame
             return next((zone for zone in _ZONES if {*names_in(region.named)} <= {*zone}), ())
         if region.is_object or region.masks[self.shot.first].min() > 0:
             return ()
@@ -165,7 +165,7 @@ class Placement:
 
     @cached_property
     def occluders(self) -> tuple[str, ...]:
-        """The kinds of figure that stay in front of the edit whenever they enter, because the region is not meant for them."""
+        """The kinds of figure that the region does not target, and that therefore stay in front of the edit."""
         names = self._suited_parts or names_in(self.region.chosen or self.region.named)
         if self.region.is_object or (names and BACKGROUND not in names):
             return tuple(kind for kind in FOREGROUND if kind not in names)
@@ -203,7 +203,7 @@ class Placement:
         return self.stagings[look]
 
     def _stage(self, look: Look) -> Staging:
-        """Decide how a picture is shown, unless the user has said where it goes."""
+        """Decide how a look is shown in this shot. A region given by the user takes precedence."""
         region = self._suited_region
         has_own_site = (self.point or self.region.added is not None) and region != WORLD
         if blazes(look) and (self.is_given or has_own_site):
@@ -226,7 +226,7 @@ class Placement:
         return Stance.of([*map(cast.stance, self._rows)] if cast else [], self.shot, self.framing)
 
     def vantage(self, staging: Staging) -> Vantage:
-        """Return the camera of a new background. If the subject's feet are not seen, it moves with the filmed background."""
+        """Return the virtual camera of a new background. If the subject's feet are cut off, it follows the old background."""
         if (horizon := staging.horizon) not in self._vantages:
             moves = np.diff(self.shot.moved, axis=0).tolist()
 
@@ -253,7 +253,7 @@ class Placement:
         return range(self.shot.first, self.shot.first + len(self.shot))
 
     def choose_facing(self, look: Look) -> Facing:
-        """Choose how the surface of a picture faces the camera."""
+        """Choose the orientation of a look's surface: floor, ceiling, upright, or a translucent veil."""
         staging = self.staging(look)
         if staging.part == "ground":
             return FLOOR
@@ -268,7 +268,7 @@ class Placement:
         return FLOOR if "water" in parts and may_overrule and parsed is not CEILING else parsed
 
     def find_plane(self, look: Look, frame: int) -> np.ndarray:
-        """Return the homography from (x, y, 1), in fractions of a frame that has a mask, to the tiles of a picture's plane."""
+        """Return the homography from (x, y, 1), in fractions of a frame that has a mask, to tiles on a look's plane."""
         key, index = (self.choose_facing(look), self.staging(look).part), self.frames.index(frame)
         if key not in self._planes:
             self._planes[key] = [], self._track_plane(*key)
@@ -279,7 +279,7 @@ class Placement:
     def _track_plane(self, facing: Facing, part: str) -> Iterator[TiledPlane]:
         size = max(2, round(_PLANE_ROWS * self.shot.frame_aspect)), _PLANE_ROWS
         masks = (shrink(self.region.masks[row], size) for row in self._rows)
-        if part:  # the picture lies in a band, and not in its region
+        if part:  # the surface covers a fallback band instead of its region
             band, spares_figures = band_of(part, size[::-1]), BACKGROUND in self._suited_parts
             masks = (band * x if spares_figures and (band * x).max() > 0.5 else band for x in masks)
         if facing is not FLOOR:
@@ -288,7 +288,7 @@ class Placement:
         return track_plane(masks, self.shot.matches, facing, vanishing, self._survey.advances)
 
     def find_road_flows(self, frame: int, box: Box, size: tuple[int, int]) -> np.ndarray | None:
-        """Return the ground's flow to the next frame and back in a resized crop, ``[2, 2, h, w]``, if the camera drives."""
+        """Return the ground's forward and backward flow in a resized ``box``, ``[2, 2, h, w]``; None unless the camera drives."""
         if (advance := self._survey.advances[self.frames.index(frame)]) is None:
             return None
         (height, width), aspect = self.region.frame_size, self.shot.frame_aspect
@@ -299,7 +299,7 @@ class Placement:
         return np.stack([np.real(moves) / across, np.imag(moves) / down], 1)
 
     def lay_out(self, effects: Sequence[Effect]) -> list[ShotLayout]:
-        """Return the layout of each frame, with the sites of some effects."""
+        """Return the layout of each frame, including the sites of ``effects``."""
         key = tuple(effects)
         if key not in self._layouts:
             self._layouts[key] = self._survey.lay_out(effects, self._aim(effects))
@@ -308,14 +308,14 @@ class Placement:
         return self._layouts[key]
 
     def keep_layouts(self, effect: Effect, stored: list[ShotLayout] | None, save: _Save) -> None:
-        """Take the layouts that a job has stored for an effect, or else save them when they are next needed."""
+        """Restore an effect's layouts from a job. If none are stored, call ``save`` with them when they are next requested."""
         if stored:
             self._layouts[(effect,)] = stored
         else:
             self._unsaved[(effect,)] = save
 
     def find_headroom(self, effect: Effect) -> float:
-        """Return the factor on the height of an effect's own site at which opaque flames leave the subject in view.
+        """Return the factor by which an effect's automatic site must be lowered so that opaque flames do not hide the subject.
 
         One factor serves the whole shot, so that nothing shrinks as people move. The user's size applies on top of it.
         """
@@ -326,10 +326,10 @@ class Placement:
     def find_sites(
         self, effect: Effect, seen: Seen, frame: int, strike: int, onset: int
     ) -> list[Site]:
-        """Return where an effect stands at its full amount, drawn or sampled: in the user's region, or at its own site.
+        """Return an effect's full-size sites, for drawing or sampling: in the user's region, or else where the effect chooses.
 
         Args:
-            strike: the number of the last onset, and ``onset`` its frame.
+            strike: the ID of the sound's latest onset. ``onset`` is the number of its frame.
         """
         row, first = frame - self.footage.frames.start, self.frames.start
         if self.is_given:
@@ -358,7 +358,7 @@ class Placement:
         )
 
     def is_hidden(self, effects: Sequence[Effect]) -> bool:
-        """Return whether what the user has kept hides the site of one of some effects."""
+        """Return whether a matte that the user keeps in front of the edit hides the site of any of ``effects``."""
         if self.region.kept is None or self.is_given:
             return False
         if (key := tuple(effects)) not in self._verdicts:
@@ -367,7 +367,7 @@ class Placement:
 
     @cached_property
     def _parsed_facing(self) -> tuple[Facing, bool]:
-        """The facing that the parser sees, and whether water or clouds may overrule it."""
+        """The region's orientation according to the scene parser, and whether a look of water or clouds may override it."""
         if (sample := next(self.samples(), None)) is None:
             return UPRIGHT, True
         parts, mask = sample
@@ -382,7 +382,7 @@ class Placement:
         return Probe(self.footage, self.shot, self.recipe, layouts)
 
     def _aim(self, effects: Sequence[Effect]) -> Track:
-        """Track the point at which effects stand: the user's, or one beside what is kept. Without one they choose their own."""
+        """Track the effects' target: the user's point, or a point clear of the kept mattes. Empty if they choose their own."""
         survey = self._survey
         if self.is_given:
             return []
@@ -398,7 +398,7 @@ class Placement:
     def _find_free_point(
         self, effects: Sequence[Effect], layouts: Sequence[ShotLayout]
     ) -> tuple[int, float, float] | None:
-        """Return the frame, row and column of a better point, if what is kept hides a site in the middle of the shot."""
+        """Return (frame, row, column) of an unobstructed point, if a kept matte hides a site in the middle of the shot."""
         assert self.region.kept is not None
         views = self._survey.shot.views
         view = views[len(views) // 2]
@@ -407,7 +407,7 @@ class Placement:
         return point and (view.frame, *point)
 
     def find_motion_blur(self, frame: int, picture: np.ndarray, seen: Seen) -> np.ndarray | None:
-        """Return the kernel by which the camera's motion has blurred a frame, given its image at any size."""
+        """Estimate the kernel of a frame's camera motion blur. ``picture`` is the frame at any size."""
         moved = self.shot.moved
         if len(moved) < 2 or seen.mattes is None:
             return None
@@ -417,10 +417,10 @@ class Placement:
 
 
 class Placements:
-    """The :class:`Placement` of each shot of some footage.
+    """The :class:`Placement` of each shot of the footage.
 
-    Of the points of ``effect.place``, the last one in a shot counts. A point without a moment serves all other shots, and one
-    outside the footage belongs to the nearest frame.
+    If ``effect.place`` has several points in a shot, the last is used. A point without a time is the default for the other shots,
+    and a point whose time is outside the footage is assigned to the nearest frame.
     """
 
     def __init__(self, footage: Footage, recipe: Recipe, region: Region | None = None) -> None:
@@ -456,7 +456,7 @@ class Placements:
         return sum(each.has_edge for each in self.shots) > 0
 
     def layouts(self, effects: Sequence[Effect]) -> Sequence[ShotLayout]:
-        """Return the layout of each frame, or none if no effect needs it. A shot is surveyed when a frame of it is needed."""
+        """Return each frame's layout, computed lazily per shot, or an empty sequence if no effect needs layouts."""
         may_move = self._has_point or self.region.kept is not None
         is_needed = any("layout" in each.needs or (each.spot and may_move) for each in effects)
         return _Layouts(self._of_row, effects) if is_needed else ()

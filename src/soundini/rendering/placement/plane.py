@@ -1,6 +1,6 @@
 """Fit a plane to the region on which a texture is tiled, and track its homography through a shot.
 
-Lengths are in frame heights. The *size* of a region is the root of its area.
+Lengths are in frame heights. The *size* of a region is the square root of its area.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -13,18 +13,17 @@ from soundini.scene.advance import Advance
 from soundini.scene.matching import Match, agreement, median_move
 from soundini.scene.parts import PARTS
 
-_REGION_SIZE_RANGE = (0.15, 0.65)  # within which tiles grow with their region
-_MAX_SLOPE = 3.0  # of the scale over one frame height, for thin strips of ground
-_FREE_DISTORTION = 0.3  # share of the region's size up to which a plane follows its surface exactly
-_RELAXATION = 0.1
-"""Share of any further distortion that is undone in each frame, so errors do not add up."""
-_MIN_POINTS = 4  # tracked in a region; with fewer, its plane moves with the background
-_OUTLIER_DISTANCE = 0.002  # from a plane's motion, at which a point counts half
-_OUTLIER_SHARE = 0.25  # of the usual move on the plane, which is added to that distance
-_STIFFNESS = 2e-3  # weight against turning and stretching, where the points leave that open
-_MAX_PARALLAX = 5.0  # factor on the background's speed; what is faster passes in front of the plane
-_MIN_VISIBLE = 0.85  # share of its recent area that a region must show to correct its plane
-_AREA_DECAY = 0.985  # factor on that recent area in each frame
+_REGION_SIZE_RANGE = (0.15, 0.65)  # tiles scale with the region's size within this range
+_MAX_SLOPE = 3.0  # maximum change of scale per frame height; matters for thin strips of ground
+_FREE_DISTORTION = 0.3  # distortion that is left uncorrected, relative to the region's size
+_RELAXATION = 0.1  # fraction of the excess distortion undone per frame, so errors do not add up
+_MIN_POINTS = 4  # minimum tracked points in a region, or its plane moves with the background
+_OUTLIER_DISTANCE = 0.002  # residual at which a tracked point gets half the weight
+_OUTLIER_SHARE = 0.25  # fraction of the plane's mean displacement that is added to that residual
+_STIFFNESS = 2e-3  # regularises rotation and stretch where the points do not constrain them
+_MAX_PARALLAX = 5.0  # points this many times faster than the background are in front of the plane
+_MIN_VISIBLE = 0.85  # minimum fraction of a region's recent area for its plane to be corrected
+_AREA_DECAY = 0.985  # decay of that recent area per frame
 
 
 @dataclass(frozen=True)
@@ -32,10 +31,10 @@ class Facing:
     """How a surface faces the camera, and how a material looks on it.
 
     Args:
-        far: the scale at the far edge of the region, where that at the near edge is 1.
+        far: the scale at the region's far edge, relative to the near edge.
         below: whether the near edge is the lower one.
         tile: the side of a tile at the near edge, as a share of the region's size.
-        grain: the factor on the material's finest detail.
+        grain: the factor on the contrast of the material's finest detail.
         shading: how much of the surface's own light and shadow shows in the material, 0 to 1.
         cover: the opacity of the material.
         ambient: the share of the material's light that reaches the whole scene.
@@ -59,7 +58,7 @@ VEIL = Facing(far=1.0, below=True, tile=1.7, grain=0.7, shading=0.7, cover=0.68,
 
 
 def find_facing(probabilities: np.ndarray, mask: np.ndarray) -> Facing:
-    """Tell ground, sky, an object and a whole scene apart by the parts that a mask mostly covers."""
+    """Classify a region as ground, sky, an upright object or a whole scene, from the scene parser's class probabilities."""
     weights = cv2.resize(mask, probabilities.shape[:0:-1], interpolation=cv2.INTER_AREA)
     inside = (probabilities * weights).sum((1, 2)) / (weights.sum() + 1e-6)
     parts: dict[str, float] = dict(zip(PARTS, inside, strict=True))
@@ -79,7 +78,7 @@ class TiledPlane:
 
     @classmethod
     def fit(cls, mask: np.ndarray, facing: Facing, vanishing: float | None = None) -> TiledPlane:
-        """Lay a plane through a region.
+        """Fit a plane to a region's mask.
 
         Args:
             vanishing: row of the vanishing point of the ground, if it is known. The region's extent limits the perspective.
@@ -103,7 +102,7 @@ class TiledPlane:
         return replace(self, homography=self.homography @ np.linalg.inv(motion))
 
     def slide(self, advance: Advance, mask: np.ndarray) -> TiledPlane:
-        """Return the plane in the next frame of a camera that drives forwards. The tiles keep pace with the region's middle.
+        """Return the plane in the next frame when the camera drives forwards. Tiles shift at the speed of the region's centre.
 
         The ground's own homography would stretch them without end, because the plane has less perspective than the ground.
         """
@@ -114,7 +113,7 @@ class TiledPlane:
         return replace(self, homography=_shift(before - after) @ homography)
 
     def relax(self, mask: np.ndarray, vanishing: float | None = None) -> TiledPlane:
-        """Move a much distorted plane towards a fresh one. The middle of the region stays where it is."""
+        """Blend a strongly distorted plane towards a newly fitted one, keeping the region's centre fixed."""
         points = _points(mask)
         middle = points.mean(0)
         current, position = _centred(self.homography, middle)
@@ -155,12 +154,12 @@ def track_plane(
 
 
 def region_size(mask: np.ndarray) -> float:
-    """Return the root of a region's area, in frame heights."""
+    """Return the square root of a region's area, in frame heights."""
     return float(np.sqrt(mask.sum(dtype=np.float64))) / len(mask)
 
 
 def _points(mask: np.ndarray) -> np.ndarray:
-    """Return (x, y, 1) of a region's pixels in frame heights, ``[N, 3]``. An empty region counts as the whole frame."""
+    """Return (x, y, 1) of a region's pixels in frame heights, ``[N, 3]``. An empty mask gives the whole frame."""
     rows, columns = np.nonzero(mask >= 0.5 * mask.max())
     points = np.stack([columns + 0.5, rows + 0.5, np.full(len(rows), len(mask))], 1) / len(mask)
     return points[:: max(1, len(points) // 500)]
@@ -183,7 +182,7 @@ def _centred(homography: np.ndarray, point: np.ndarray) -> tuple[np.ndarray, np.
 
 
 def _fit_motion(match: Match, mask: np.ndarray, facing: Facing) -> np.ndarray:
-    """Return the homography to the next frame, around the frame's middle: the background's, plus the region's own."""
+    """Return the homography to the next frame, with the origin at the frame's centre: background motion plus the region's own."""
     tracks = match.tracks.astype(float)
     points, moves = np.ascontiguousarray(tracks[:, :4]).view(complex).T
     rows, columns = (
@@ -214,9 +213,9 @@ def _fit_motion(match: Match, mask: np.ndarray, facing: Facing) -> np.ndarray:
 def _fit_terms(
     points: np.ndarray, moves: np.ndarray, weights: np.ndarray, *, perspective: bool
 ) -> np.ndarray:
-    """Fit the eight terms of a small homography to moves, or the four of a similarity, by reweighted least squares.
+    """Fit the eight terms of a near-identity homography, or the four of a similarity, by iteratively reweighted least squares.
 
-    Points and moves are complex numbers x + iy.
+    Points and their displacements (``moves``) are complex numbers x + iy.
     """
     x, y, one = np.real(points), np.imag(points), np.ones(len(points))
     basis = np.stack([one, 1j * one, points, 1j * points, 1j * y, y, -x * points, -y * points], 1)

@@ -1,7 +1,7 @@
-"""Ask a drawn effect where it would stand in a shot, without drawing it.
+"""Find where a drawn effect would stand in a shot, without drawing it.
 
-Sampled fires, explosions and bolts take the site of the drawn effect, so that both ways agree. The effect answers with a *spot*
-on the *stage*, the frame without its black bars and its camera roll. Frames count from the first of the shot.
+Sampled fires, explosions and lightning use the drawn effect's position, so that both agree. An effect returns a *spot*, its
+position and size on the *stage*: the frame without black bars and camera roll. Frame indices are relative to the shot.
 """
 
 from collections.abc import Sequence
@@ -22,9 +22,9 @@ from soundini.scene.mattes import Mattes
 from soundini.scene.parts import LIVING
 from soundini.scene.shot import ShotFootage
 
-_HIDDEN_SHARE = 0.35  # of a spot, from which it counts as hidden by what the user has kept
-_TRIED_ONSETS = 6  # an explosion or a bolt has another spot at each
-_DISTANCE_COST = 0.15  # hidden share that is as bad as one frame height away from the effect's spot
+_HIDDEN_SHARE = 0.35  # a spot is hidden if the user's kept mattes cover this fraction of it
+_TRIED_ONSETS = 6  # explosions and lightning change their spot at each onset, so try several
+_DISTANCE_COST = 0.15  # cost per frame height of moving a spot; a fully hidden spot costs 1
 
 
 @dataclass(frozen=True)
@@ -39,7 +39,7 @@ class Probe:
     def find_site(
         self, effect: Effect, seen: Seen, frame: int, onset: int, onset_frame: int
     ) -> Site | None:
-        """Return where an effect stands in a frame, after the onset with some number."""
+        """Return an effect's site in a frame. ``onset`` is the ID of the sound's latest onset."""
         assert seen.mattes is not None
         stage = self.shot.level.stage(frame, self.footage.camera.pixel_aspect)
         full_size = [*map(round, stage.size_of(seen.picture.shape[:2]))]
@@ -59,7 +59,7 @@ class Probe:
         return site
 
     def find_headroom(self, effect: Effect, views: Sequence[View]) -> float:
-        """Return the factor on the height of an effect's spot at which it hides few figures in most views."""
+        """Return the factor on the height of an effect's spot at which it hides little of the figures in most ``views``."""
         settings, factors = effect.read_settings({}), []
         for view in views:
             scene = self._view_scene(effect, settings, view, 0)
@@ -99,7 +99,7 @@ class Probe:
     def _scene(
         self, effect: Effect, settings: Section, staged: Seen, frame: int, onset: int, since: int
     ) -> Scene:
-        """Return the scene in which an effect would be drawn without a mask, after an onset in the frame ``since``."""
+        """Build the scene that an effect would be drawn into without a mask. ``since`` is the frame of the latest onset."""
         moved = len(staged.picture) * self.shot.level.moved
         moment = Moment(
             float(self.footage.times[self.shot.first + frame]),

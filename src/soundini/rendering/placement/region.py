@@ -1,4 +1,4 @@
-"""The region of one sound: the masks of where it edits each frame, and the mattes of what the user has kept or added.
+"""The region of one sound: a mask of the edited area per frame, and the mattes that the user has protected or added.
 
 A *part* of the scene is a class of the scene parser, such as ``sky``, ``ground`` or ``person``.
 """
@@ -28,14 +28,15 @@ class Region:
         bounds: the bounding box of each mask, None where it is empty.
         frame_size: the height and width of the masks.
         chosen: the parts that soundini chose for the sound, if the user named no region.
-        is_object: whether the masks are the matte of one thing.
-        named: the parts that the masks show, as the user wrote them.
-        kept: the alpha of what stays in front of the edit in each frame, if anything does.
+        is_object: whether the masks are the matte of a single object.
+        named: the parts that the user named as the region, as typed.
+        kept: the alpha of whatever must stay in front of the edit, per frame, or None.
         added: the matte of what the user added to the region, if anything. The masks include it.
         suited: for each frame, the chosen parts that suit its shot.
-        each_kept: the separate mattes that ``kept`` unites. They always have all frames of the footage.
-        is_sketch: whether the masks are rough, and only serve to plan. A frame with mattes then gets a precise mask.
-        cast: the tracked subjects of the shots whose background is replaced. It always has all frames too.
+        each_kept: the separate mattes whose union is ``kept``. They cover all frames of the footage, even after :meth:`select`.
+        is_sketch: whether the masks are approximations for planning. :meth:`of_frame` then builds exact masks from a frame's
+            mattes.
+        cast: the tracked subjects of the shots whose background is replaced. It also covers all frames.
     """
 
     masks: Indexed[np.ndarray]
@@ -57,7 +58,7 @@ class Region:
 
     @property
     def spools(self) -> list[MaskSpool]:
-        """The mattes that are kept in temporary files."""
+        """The mattes that are stored in temporary files."""
         mattes = self.masks, self.kept, self.added, *(each.alpha for each in self.each_kept)
         return [each for each in mattes if isinstance(each, MaskSpool)]
 

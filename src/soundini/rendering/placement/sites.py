@@ -1,7 +1,7 @@
-"""The *sites* at which fires, explosions and bolts stand in a frame, and how they are found in a region of the user.
+"""The *sites* (position and size) of fires, explosions and lightning in a frame, and how to derive them from a user's mask.
 
-A drawn effect chooses a *spot*, in heights of the *stage*: the frame without its black bars and its camera roll. A site is
-the same in fractions of the whole frame.
+A drawn effect chooses a *spot*, measured in heights of the *stage*: the frame without its black bars and its camera roll. A site
+is a spot converted to fractions of the whole frame.
 """
 
 from dataclasses import dataclass, replace
@@ -16,24 +16,24 @@ from soundini.scene.parts import FOREGROUND
 from soundini.scene.postproduction import Edges
 from soundini.scene.shot import ShotFootage
 
-MIN_PIECE_SHARE = 0.015  # share of a region below which a connected piece gets no site
-_NARROWEST_PART = 0.08  # the same for a part of a piece
+MIN_PIECE_SHARE = 0.015  # minimum fraction of a region for a connected component to get a site
+_NARROWEST_PART = 0.08  # the same minimum for a part of a component, by width
 _WORKING_SIDE = 160  # longer side in pixels at which a region is split into pieces
 _MAX_SITES = 8
-_SITE_HEIGHT = 0.85  # as a share of its piece's height
-_MAX_HIDDEN_SHARE = 0.25  # of the people and animals that something opaque may hide
+_SITE_HEIGHT = 0.85  # height of a site relative to its part of the region
+_MAX_HIDDEN_SHARE = 0.25  # maximum fraction of people and animals that an opaque effect may hide
 _NEGLIGIBLE_AREA = 0.01
-"""Share of the frame of them that it may always hide, such as distant passers-by."""
+"""Figures may always be hidden up to this fraction of the frame, such as distant passers-by."""
 _MIN_HEADROOM = 0.4
 
 
 @dataclass(frozen=True)
 class Site:
-    """Where something stands in one frame, in fractions of the frame's width and height. It may be outside the frame.
+    """The position and size of an effect, in fractions of the frame's width and height. It may be outside the frame.
 
     Args:
-        depth: the row from which a figure's feet are in front of it.
-        is_foot: whether it rises from (x, y). Otherwise that point is its middle.
+        depth: a figure whose feet are below this row is in front of the site.
+        is_foot: whether (x, y) is the site's bottom centre. Otherwise it is the centre.
         occluders: the kinds of figure that can stand in front of it.
     """
 
@@ -59,14 +59,14 @@ class Site:
         return self.x - self.width / 2, foot - self.height, self.x + self.width / 2, foot
 
     def approach(self, other: Site) -> Site:
-        """Return the site a step nearer to where the next frame has it. Its size follows slowly, since mattes waver."""
+        """Smooth the site towards ``other``, its measurement in the next frame. The size adapts slowly, because mattes jitter."""
         shares = {"x": 0.7, "y": 0.7, "depth": 0.7, "width": 0.2, "height": 0.2}
         ours, theirs = vars(self), vars(other)
         return replace(self, **{k: ours[k] + s * (theirs[k] - ours[k]) for k, s in shares.items()})
 
 
 def point_on_stage(shot: ShotFootage, frame: int, x: float, y: float) -> tuple[float, float]:
-    """Return the row and column on the stage of a point in fractions of a frame."""
+    """Convert a point from fractions of the frame to a row and a column of the stage."""
     centred = complex((x - 0.5) * shot.frame_aspect, y - 0.5)
     staged = complex(shot.to_stage(frame, np.array(centred)))
     return staged.imag + 0.5, staged.real + shot.aspect / 2
@@ -79,7 +79,7 @@ def point_in_frame(shot: ShotFootage, frame: int, row: float, column: float) -> 
 
 
 def find_pieces(mask: np.ndarray, occluders: tuple[str, ...]) -> list[Site]:
-    """Return a site for each part of a region that something can stand in, the largest first.
+    """Return a site for each separate part of a mask, the largest first.
 
     Two hedges that meet at the top are two parts, so each connected piece is split at the gaps in its lower half.
     """
@@ -103,14 +103,14 @@ def find_pieces(mask: np.ndarray, occluders: tuple[str, ...]) -> list[Site]:
 
 
 def measure_cover(kept: np.ndarray, spot: Spot) -> np.ndarray:
-    """Return, for each pixel, how much of a spot's middle the matte ``kept`` would hide if the spot stood there."""
+    """Return, for each pixel, the fraction of a spot's core that the matte ``kept`` would hide if the spot stood there."""
     high, wide = (max(1, round(0.6 * side * len(kept))) for side in (spot.height, spot.width))
     anchor = wide // 2, high - 1 if spot.is_foot else high // 2
     return cv2.blur(kept, (wide, high), anchor=anchor, borderType=cv2.BORDER_REPLICATE)
 
 
 def measure_headroom(figures: np.ndarray, in_front: np.ndarray, spot: Spot) -> float:
-    """Return the share of a spot's height up to which it hides little of the figures behind it.
+    """Return the largest fraction of a spot's height at which it hides little of the figures behind it.
 
     Args:
         figures: the alpha of all figures on the stage, and ``in_front`` that of the figures in front of the spot.

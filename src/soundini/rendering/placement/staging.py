@@ -1,7 +1,7 @@
-"""Decide how a sound's *picture*, such as a sea or a meadow, is shown in a shot. This decision is its *staging*.
+"""Decide how a sampled effect, such as a sea or a meadow, is fitted into a shot. This decision is its *staging*.
 
-It depends on the shot's *framing* (wide, a portrait or a tabletop) and on the sound's *look* (its row in the table of
-sounds). Masks, samplers, compositors, warnings and the plan only read the result.
+It depends on the shot's *framing* (wide, a portrait or a tabletop) and on the *look*, the description of the effect in the table
+of sounds. Masks, samplers, compositors, warnings and the plan only read the result.
 """
 
 from collections.abc import Sequence
@@ -25,19 +25,18 @@ from soundini.sound.hearing.table import Look
 Mode = Literal["surface", "rising", "overhead", "backdrop", "place", "site", "wall"]
 Part = Literal["ground", "sky", ""]
 
-WORLD = "world"
-"""The name of the region of a picture that replaces all but the subject, whatever the framing."""
+WORLD = "world"  # name of the region that replaces everything but the subject, in any framing
 ROOM = 0.2
-"""Share of the frame that a picture needs on the ground or a wall. A sky needs less, because it lights all the land."""
-SCRAP = 0.035  # share of the frame below which a part of the scene does not count at all
+"""Minimum fraction of the frame for a ground or a wall to carry an effect. A sky needs less, because it also lights the land."""
+SCRAP = 0.035  # scene parts smaller than this fraction of the frame are ignored
 _ABOVE_HORIZON = {"ground": 0.42, "sky": 0.84}
-"""Share of a portrait's background that lies above the horizon of a place, by where the picture is."""
-_HORIZON_RANGES = {"ground": (0.2, 0.5), "sky": (0.55, 0.84)}  # of its row, in frame heights
+"""Fraction of a portrait's new background that lies above the horizon, for an effect on the ground or in the sky."""
+_HORIZON_RANGES = {"ground": (0.2, 0.5), "sky": (0.55, 0.84)}  # rows, in frame heights
 
 
 @dataclass(frozen=True)
 class Staging:
-    """How a sound's picture is shown in one shot.
+    """How a sampled effect is shown in one shot.
 
     Args:
         mode: one of these.
@@ -46,14 +45,13 @@ class Staging:
             - ``rising``: it rises from the bottom of a frame with too little ground.
             - ``overhead``: it hangs at the top of a frame with too little sky.
             - ``backdrop``: it replaces the background of such a frame, and fades out at the floor.
-            - ``place``: it replaces all behind the subject, out of focus in a portrait and in focus as a *world*.
+            - ``place``: it replaces the whole background: defocused in a portrait, or in focus, which is called a *world*.
             - ``site`` and ``wall``: flames stand at one site, or as a wall behind the figures.
-        region: the parts of the scene that its masks show, with commas between them; or :data:`WORLD`; or empty if the user
-            gave the masks.
-        part: whether the picture is a ground or a sky, if its region is something else.
+        region: the comma-separated scene parts that the masks cover; or :data:`WORLD`; or empty if the user gave the masks.
+        part: ``ground`` or ``sky`` if the effect needs that part and its region is something else; otherwise empty.
         horizon: the row at which the ground of a place ends, in frame heights.
         is_tabletop: whether the ground is a table.
-        ledge: the row from which what lies in front of the subject stays, so that the subject does not float in a place.
+        ledge: the row below which whatever is in front of the subject is kept, so that the subject does not float in a place.
     """
 
     mode: Mode = "surface"
@@ -68,7 +66,7 @@ class Staging:
         return self.region == WORLD and self.mode == "place"
 
     def box(self, size: tuple[int, ...]) -> Box | None:
-        """Return the box of a frame in which the picture is shown, or None if that is the box around its region."""
+        """Return the box of a frame in which the effect is shown, or None if that is the box around its region."""
         height, width = size
         if self.mode == "place" and self.part == "ground":
             top = round(self.horizon * height)
@@ -80,13 +78,13 @@ class Staging:
 
 
 def stage(framing: Framing, look: Look, recipe: Recipe, region: str = "") -> Staging:
-    """Stage a picture for which the user has given no region.
+    """Choose the staging of an effect for which the user has given no region.
 
     Args:
-        region: the region that was chosen already, perhaps for another picture of the same pass.
+        region: a region that was already chosen, perhaps for another effect of the same sound.
     """
     is_free = _stages_freely(recipe)
-    may_replace = is_free and not _hangs_in_front(look)
+    may_replace = is_free and not _is_foreground(look)
     if region == WORLD and can_be_world(look):
         part = "sky" if blazes(look) or is_sky(look) or look.treatment == "soft" else "ground"
         return Staging("place", region, part, _find_horizon(framing, part))
@@ -119,7 +117,7 @@ def stage(framing: Framing, look: Look, recipe: Recipe, region: str = "") -> Sta
         return replace(plain, mode="rising", part=part)
     if part == "sky" and may_replace and plain.is_tabletop:
         return replace(plain, mode="place", part=part)
-    # Half a sunset over a house would look like a double exposure. But without a floor, figures would float in a whole one.
+    # A translucent sunset over a house looks like a double exposure. An opaque one needs a floor, or figures would float.
     fades_out = framing.share(*GROUND) > MIN_GROUND_COVERAGE if part else region == BACKGROUND
     if may_replace and look.treatment == "soft" and fades_out:
         return replace(plain, mode="backdrop", part=part)
@@ -127,17 +125,17 @@ def stage(framing: Framing, look: Look, recipe: Recipe, region: str = "") -> Sta
 
 
 def makes_worlds(recipe: Recipe) -> bool:
-    """Return whether a whole frame as the region becomes a world. Otherwise the edit is laid over all of the frame."""
+    """Return whether editing the whole frame replaces all but the subject. Otherwise the edit is laid over the whole frame."""
     return recipe.sampling.aids and _stages_freely(recipe)
 
 
 def _stages_freely(recipe: Recipe) -> bool:
-    """Return whether the settings let a picture be shown outside its region."""
+    """Return whether the settings allow an effect to be shown outside its region."""
     return recipe.samples_frames and recipe.region.fill == "auto" and not recipe.region.invert
 
 
 def can_be_world(look: Look) -> bool:
-    return blazes(look) or not _hangs_in_front(look)
+    return blazes(look) or not _is_foreground(look)
 
 
 def parts_in(region: str) -> str:
@@ -146,7 +144,7 @@ def parts_in(region: str) -> str:
 
 
 def _needed_part(parts: Sequence[str]) -> Part:
-    """Return the part of the scene that a picture needs, given the parts that suit it. What suits a wall needs none."""
+    """Return whether an effect needs the ground or the sky, given the parts that suit it. An effect for walls needs neither."""
     if not parts or {BACKGROUND, "building"} & {*parts}:
         return ""
     return "sky" if parts[0] == "sky" else "ground" if {*GROUND} & {*parts[:2]} else ""
@@ -165,20 +163,20 @@ def _choose_region(framing: Framing, look: Look) -> str:
 
 
 def _needed_share(framing: Framing, parts: Sequence[str]) -> float:
-    """Return the share of the frame that some parts must fill to carry a picture."""
+    """Return the minimum fraction of the frame that ``parts`` must fill to carry an effect."""
     if "sky" in parts:
         return MIN_SKY_COVERAGE
     return MIN_GROUND_COVERAGE if framing.kind == "tabletop" and "ground" in parts else ROOM
 
 
-def _hangs_in_front(look: Look) -> bool:
-    """Return whether a picture is no scenery, like smoke or raindrops, so that it cannot be a place."""
+def _is_foreground(look: Look) -> bool:
+    """Return whether an effect belongs in front of the scene, like smoke or raindrops, and so cannot replace the background."""
     is_layer = stands(look) and look.treatment != "soft"
     return is_layer or submerges(look) or look.treatment in ("drops", "other", "drawn")
 
 
 def _part_of_place(look: Look) -> Part:
-    """Return whether a picture is the ground or the sky of a place. Planks or bricks are neither, and become a wall."""
+    """Return whether an effect is the ground or the sky of a new background. Planks or bricks are neither, and become a wall."""
     if is_sky(look):
         return "sky"
     is_landscape = {*GROUND, "plants"} & {*look.parts[:2]} and "building" not in look.parts
@@ -186,7 +184,7 @@ def _part_of_place(look: Look) -> Part:
 
 
 def _find_horizon(framing: Framing, part: Part) -> float:
-    """Put the horizon where enough of the picture shows beside the subject."""
+    """Put the horizon where enough of the effect is visible beside the subject."""
     if not part:
         return 1.0
     free = (1.001 - framing.subject).mean(1).cumsum()

@@ -1,6 +1,6 @@
-"""Survey a shot once for all its edits: its horizon, the motion of its ground, and the sites that effects choose.
+"""Measure a shot once for all its edits: its horizon, the motion of its ground, and the positions (*sites*) of effects.
 
-The result is a *layout* for each frame. It is measured in the shot's *views*, the few frames that are parsed for this.
+The result is a *layout* for each frame. It is measured on the shot's *views*, a few frames that are run through the scene parser.
 Lengths are in heights of the *stage*, the frame without its black bars and its camera roll.
 """
 
@@ -28,29 +28,29 @@ from soundini.scene.mattes import MatteSource
 from soundini.scene.parts import FOREGROUND, total_share
 from soundini.scene.shot import ShotFootage
 
-_STRIP_SIZE = (0.07, 0.45)  # deviations in height and width of the ground that moves like a point
-_FOLLOWED_ROW = 0.85  # at which water stays exactly with the ground
-_LONG_TRAVEL = 1.0  # of the camera, after which a river would leave the frame
-_OUTLIER_DISTANCE = 0.004  # from the ground's move, from which a point hardly counts
+_STRIP_SIZE = (0.07, 0.45)  # vertical and horizontal scale of the window for fitting local motion
+_FOLLOWED_ROW = 0.85  # row at which a plane of water is locked to the ground's motion
+_LONG_TRAVEL = 1.0  # camera travel after which a fixed river would leave the frame
+_OUTLIER_DISTANCE = 0.004  # residual above which a tracked point gets little weight
 _REGULARISATION = 0.002
-"""Added variance of columns, so that fires do not grow by chance on little ground."""
+"""Added to the variance of the points' columns, so that noise does not scale a fire when little ground is visible."""
 _FITTING_ROUNDS = 3
-_STATIC_MAP_SIZE = (32, 18)  # columns and rows of the map of what does not move by itself
-_STATIC_MAP_STEP = 16  # frames from one such map to the next, at least
+_STATIC_MAP_SIZE = (32, 18)  # columns and rows of the map of static scenery
+_STATIC_MAP_STEP = 16  # minimum number of frames between two such maps
 _PARALLAX_FRAMES = 24
-"""On each side of a frame; a shorter motion is something that passes over the ground."""
-_MAX_PARALLAX = 4.0  # of a point against the background, relative to that of the ground as a whole
+"""Radius of the median filter on parallax. Briefer motion comes from objects that pass over the ground."""
+_MAX_PARALLAX = 4.0  # maximum parallax of a point, relative to that of the ground as a whole
 _RESTING_ROW = 10.0
-"""Where a point stops after the camera has driven over it; no flame reaches the frame."""
-_MAX_HORIZON_RISE = 0.15  # by a zoom
+"""Row at which a point stops once the camera has driven over it. It is so far below the frame that no flame is visible."""
+_MAX_HORIZON_RISE = 0.15  # maximum shift of the horizon due to a zoom
 _LOW_TILT_QUANTILE = 0.1
-"""Of the camera's tilts, at which water in front of the scene has its usual row."""
+"""Quantile of the camera's tilt that is taken as zero. At that tilt, water in front of the scene has its default row."""
 
 type Track = list[tuple[float, float, float]]
 """Row, column and scale of a point on the stage in each frame of a shot."""
 
 _SURVEYS: WeakKeyDictionary[Footage, dict[ShotFootage, Survey]] = WeakKeyDictionary()
-"""The surveys of each footage, for as long as that is in use. Footage with other mattes gets its own."""
+"""Cache of the surveys of each ``Footage`` object, for its lifetime. Footage with other mattes has its own entry."""
 
 
 def survey_shot(footage: Footage, shot: ShotFootage) -> Survey:
@@ -62,7 +62,7 @@ def survey_shot(footage: Footage, shot: ShotFootage) -> Survey:
 
 
 class Survey:
-    """The measurements of one shot. Each is made when it is first asked for."""
+    """The measurements of one shot, computed lazily."""
 
     def __init__(self, footage: ShotFootage, mattes: MatteSource) -> None:
         self._filmed, self._footage = footage, footage.level
@@ -72,17 +72,17 @@ class Survey:
 
     @cached_property
     def shot(self) -> Shot:
-        """The shot as effects see it."""
+        """The shot in the form that is passed to effects."""
         ground, framing = self._ground, self._mattes.framing(self._filmed)
         return Shot([*ground.views.values()], len(self._footage), ground.motion, framed=framing)
 
     @property
     def advances(self) -> list[Advance | None]:
-        """How the camera drives over the ground from each frame to the next, where it does."""
+        """The camera's forward motion from each frame to the next, or None where it does not drive forwards."""
         return self._ground.advances
 
     def find_vanishing_rows(self) -> list[float] | None:
-        """Return where the ground would vanish in each frame, as a share of its height, or None if no ground shows."""
+        """Return the ground's vanishing line per frame, as a fraction of the frame's height, or None if no ground is visible."""
         layout, level = self.shot.layout, self._footage
         if layout.ground <= MIN_GROUND_COVERAGE:
             return None
@@ -99,10 +99,10 @@ class Survey:
         vars(self).pop("_ground", None)
 
     def lay_out(self, effects: Sequence[Effect], pointed: Track) -> list[ShotLayout]:
-        """Return the layout of each frame, with the sites of some effects.
+        """Return the layout of each frame, including the sites of ``effects``.
 
         Args:
-            pointed: the point at which the effects are to stand. If it is empty, they choose their own sites.
+            pointed: the track of the point at which the effects must stand. If it is empty, they choose their own sites.
         """
         with self._lock:
             aimed = replace(self.shot, pointed=pointed)
@@ -169,7 +169,7 @@ class _GroundMotion:
     Points and moves are complex numbers x + iy, from the middle of the stage.
 
     Attributes:
-        views: by their frames. Further frames are parsed only if something is tracked.
+        views: the parsed views by frame index. Further frames are parsed only if something is tracked.
     """
 
     def __init__(self, footage: ShotFootage, mattes: MatteSource) -> None:
@@ -182,10 +182,10 @@ class _GroundMotion:
             self.views[frame] = View(image, self._mattes.parts(image), (right, down), frame)
 
     def motion(self, frame: int, row: float, column: float) -> tuple[float, float, float]:
-        """Return how the ground at a point moves to the next frame: right, down, and by which share it grows."""
+        """Return the ground's motion to the next frame at a point: right, down, and the relative change of scale."""
         footage = self._footage
         half = footage.aspect / 2
-        # What is far out of sight moves like what has just left.
+        # Points far outside the frame move like points just outside it.
         point = complex(min(max(column - half, -2 * half), 2 * half), min(max(row - 0.5, -1), 1))
         background = footage.matches[frame].motion
         before = footage.to_frame(frame, np.array(point))
@@ -195,7 +195,7 @@ class _GroundMotion:
                 return 0.0, 0.0, 0.0
             move, growth = advance.at(complex(before))
             move = complex(footage.to_stage(frame + 1, before + move)) - point
-            # What has passed below the camera would grow without end.
+            # Stop scaling points that have passed under the camera, or they would grow without end.
             return move.real, move.imag, growth if point.imag < 1 else 0.0
         move = complex(footage.to_stage(frame + 1, before + background.at(before))) - point
         in_view = complex(min(max(point.real, -half), half), min(max(point.imag, -0.5), 0.5))
@@ -211,7 +211,7 @@ class _GroundMotion:
 
     @cached_property
     def _points(self) -> list[tuple[np.ndarray, np.ndarray, np.ndarray]]:
-        """For each frame: its tracked points, their moves against the background, and how surely each is static."""
+        """For each frame: the tracked points, their motion relative to the background, and the confidence that each is static."""
         footage = self._footage
         maps = {frame: _static_map(view.shares) for frame, view in self.views.items()}
         for frame in footage.copies:
@@ -235,7 +235,7 @@ class _GroundMotion:
 
     @cached_property
     def _parallax(self) -> list[float]:
-        """How fast the near ground usually moves against the background around each frame."""
+        """The median speed of the near ground relative to the background, in a window around each frame."""
         speeds = []
         for points, parallax, weights in self._points:
             near = weights * np.maximum(np.imag(points), 0)
@@ -272,7 +272,7 @@ def _drifts(shot: Shot, footage: ShotFootage, layouts: Sequence[ShotLayout]) -> 
 
 
 def _straightened(drifts: np.ndarray, moved: np.ndarray) -> tuple[np.ndarray, tuple[float, float]]:
-    """Limit how far drifts stray from a straight line, and return that line too. Water should slide rather than leave."""
+    """Limit how far drifts deviate from a straight path, and return that path too. This keeps the water in the frame."""
     positions = drifts - moved * (1, 0)
     length = float(np.linalg.norm(positions[-1]))
     direction = positions[-1] / length if length > _LONG_TRAVEL else np.zeros(2)
@@ -285,7 +285,7 @@ def _straightened(drifts: np.ndarray, moved: np.ndarray) -> tuple[np.ndarray, tu
 def _fit_local_motion(
     points: np.ndarray, moves: np.ndarray, weights: np.ndarray, point: complex
 ) -> tuple[complex, float]:
-    """Return the move at a point and the share by which things grow there, from the moves around it. Outliers hardly count."""
+    """Fit the displacement and the relative change of scale at ``point`` to nearby displacements, robustly against outliers."""
     aside = np.real(points) - point.real
     above = np.imag(points) - point.imag
     near = weights / (1 + (above / _STRIP_SIZE[0]) ** 2 + (aside / _STRIP_SIZE[1]) ** 2) ** 3

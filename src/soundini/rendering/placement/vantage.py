@@ -1,7 +1,7 @@
-"""The virtual camera of a *place*, a new background that shows a sound's picture, such as a sea.
+"""The virtual camera of a *place*: a replacement background that shows a sampled effect, such as a sea.
 
-The camera follows the filmed one, so that the new ground stays under the subject's feet. Rows and lengths are in frame
-heights. Positions on the ground are in *swatches*, the squares of texture that cover it.
+The camera follows the real one, so that the new ground stays under the subject's feet. Rows and lengths are in frame heights.
+Positions on the ground are in *swatches*, the square tiles of its texture.
 """
 
 from collections.abc import Sequence
@@ -16,21 +16,21 @@ from soundini.rendering.placement.staging import Part
 from soundini.scene.framing import Framing
 from soundini.scene.shot import ShotFootage
 
-_SCALE_AT_HORIZON = 0.2  # of the ground, where that at the frame's bottom is 1
-_SWATCH_SIDE = 0.72  # of the nearest swatch, in shorter sides of the frame
-_MAX_HORIZON_SHIFT = 0.14  # by a camera that tilts
+_SCALE_AT_HORIZON = 0.2  # scale of the ground at the horizon, relative to the frame's bottom
+_SWATCH_SIDE = 0.72  # side of the nearest swatch, relative to the frame's shorter side
+_MAX_HORIZON_SHIFT = 0.14  # maximum shift of the horizon due to camera tilt
 _HORIZON_ABOVE_FEET = {"ground": (0.6, 0.35), "sky": (0.3, 0.22)}
-"""The usual and the least height of the horizon above the subject's feet, in its heights, by where the picture is."""
-_MIN_HORIZON_ABOVE_FEET = 0.14  # in any single frame, in the same unit
+"""Default and minimum height of the horizon above the subject's feet, in subject heights, for a ground or a sky effect."""
+_MIN_HORIZON_ABOVE_FEET = 0.14  # hard minimum in every frame, in subject heights
 _HORIZON_RANGES = {"ground": (0.27, 0.6), "sky": (0.52, 0.78)}
-"""Limits of the horizon's row. They leave room for the picture, and for what lies beyond it."""
+"""Limits of the horizon's row. They leave room for the effect, and for the scenery on the other side of the horizon."""
 _SMOOTHING_FRAMES = 13  # so that the subject's footsteps do not shake the horizon
 _DEFAULT_HEAD_AND_FEET = (0.4, 0.85)  # rows for a shot without a subject
 
 
 @dataclass(frozen=True, eq=False)
 class Stance:
-    """Where the subject is in each of ``T`` frames: its highest row, the row on which it stands, and its column."""
+    """The subject's position in each of ``T`` frames: its top row, the row of its feet, and its column."""
 
     tops: np.ndarray
     feet: np.ndarray
@@ -43,7 +43,7 @@ class Stance:
         shot: ShotFootage,
         framing: Framing,
     ) -> Self:
-        """Interpolate over the frames that do not show the subject. If none does, take where the shot's figures usually are."""
+        """Interpolate across frames without the subject. If no frame has it, use the usual position of the shot's figures."""
         by_frame = {frame: each for frame, each in enumerate(measured) if each}
         if not by_frame:
             rows = np.flatnonzero(framing.subject.max(1) > 0.5) + 1
@@ -55,7 +55,7 @@ class Stance:
 
     @property
     def is_cut(self) -> bool:
-        """Whether the frame's bottom usually hides the feet."""
+        """Whether the frame's bottom edge usually cuts off the feet."""
         return bool(np.median(self.feet) > 0.985)
 
     @property
@@ -63,7 +63,7 @@ class Stance:
         return float(np.median(self.feet - self.tops))
 
     def horizon(self, part: Part, filmed: float | None) -> float:
-        """Return the usual row of the new horizon, given the row of the filmed one if the shot shows any."""
+        """Return the base row of the new horizon. ``filmed`` is the row of the real horizon, if the shot has one."""
         usual, least = _HORIZON_ABOVE_FEET[part]
         feet = float(np.median(self.feet))
         row = feet - usual * self.height
@@ -81,9 +81,9 @@ class Vantage:
     way, the ground below the subject moves as the filmed ground did.
 
     Args:
-        slope: by which the scale of the ground grows from the horizon down.
+        slope: the increase of the ground's scale per frame height below the horizon.
         horizons: the row of the horizon, ``[T]``.
-        turns: how far the far land has moved to the right, ``[T]``.
+        turns: the shift of the distant scenery to the right, ``[T]``.
         offsets: the position on the ground of the point below the camera, in swatches, ``[T, 2]``.
         travels: how far the ground below the subject has moved to the right, ``[T]``.
     """
@@ -128,6 +128,6 @@ class Vantage:
 
 
 def _smoothed(curve: np.ndarray) -> np.ndarray:
-    """Return the moving average of a curve. Its ends stay, or the horizon would lag behind a car that drives off."""
+    """Return a curve's moving average. The end points are preserved, or the horizon would lag behind a car that drives off."""
     longer = np.pad(curve, _SMOOTHING_FRAMES // 2, "reflect", reflect_type="odd")
     return np.convolve(longer, np.full(_SMOOTHING_FRAMES, 1 / _SMOOTHING_FRAMES), "valid")

@@ -1,4 +1,4 @@
-"""``soundini batch``: check all rows of a batch file, and edit them here or on a cluster. A *row* is one edit."""
+"""``soundini batch``: check all rows of a batch file, and run them locally or on a cluster. A *row* is one edit."""
 
 import os
 import sys
@@ -92,7 +92,7 @@ class Batch:
 
     @contextmanager
     def _open_runner(self, batch: BatchPlan) -> Iterator[LocalBatch]:
-        """Provide what checks and edits the rows: this process, or a cluster."""
+        """Yield the runner that checks and edits the rows, either in this process or on a cluster."""
         from soundini.editing.batch.run import LocalBatch
 
         if self.cluster is None:
@@ -107,26 +107,26 @@ class Batch:
 
     def _worker_needs(self, batch: BatchPlan) -> WorkerNeeds:
         recipes = (recipe for row in batch.rows if row.request for recipe in row.request.recipes)
-        usual = "4GB" if any(recipe.samples_frames for recipe in recipes) else "3GB"
+        default_memory = "4GB" if any(recipe.samples_frames for recipe in recipes) else "3GB"
         try:
-            memory = parse_bytes(self.worker_memory or usual)
+            memory = parse_bytes(self.worker_memory or default_memory)
         except ValueError as error:
             raise ConfigError(
                 "--worker-memory {worker_memory}: {why}",
                 worker_memory=self.worker_memory,
                 why=error,
             ) from None
-        for name, value, least in (
+        for name, value, minimum in (
             ("--workers", self.workers, 1),
             ("--worker-cpus", self.worker_cpus, 1),
             ("--worker-gpus", self.worker_gpus, 0),
         ):
-            if value is not None and value < least:
+            if value is not None and value < minimum:
                 raise ConfigError(
                     "{option} {value}: it must be at least {least}",
                     option=name,
                     value=value,
-                    least=least,
+                    least=minimum,
                 )
         return WorkerNeeds(self.worker_cpus, self.worker_gpus, memory)
 
@@ -149,8 +149,8 @@ class Batch:
             raise
         count = Counter(outcome.state for _, outcome in ended)
         print()
-        good = f"{count['done']} done, {count['skipped']} done before"
-        print_line("rows", f"{good}, {count['failed']} failed")
+        successes = f"{count['done']} done, {count['skipped']} done before"
+        print_line("rows", f"{successes}, {count['failed']} failed")
         print_line("manifest", str(runner.batch.manifest))
         for row, outcome in ended:
             if outcome.state == "failed":
@@ -167,9 +167,9 @@ class Batch:
 
 
 def _print_early_wait(rows: Sequence[Row], *, may_offer: bool) -> bool:
-    """Offer the models of the paper's method, and print its time before the check spends minutes on masks.
+    """Offer to download the paper's models, and print the estimated time before the check spends minutes on masks.
 
-    Rows that have an output count as finished. Return whether a time was printed.
+    Rows whose output exists are assumed to be finished. Return whether a time was printed.
     """
     from soundini.editing.overview import Overview
     from soundini.editing.request.default import DEFAULT
@@ -181,7 +181,7 @@ def _print_early_wait(rows: Sequence[Row], *, may_offer: bool) -> bool:
         return False
     try:
         print_wait([*map(memoize(Overview.guess_seconds, OUTPUT_FIELDS), slow)])
-    except SoundiniError:  # the check fetches the files, or says what is wrong
+    except SoundiniError:  # the check will fetch the files or report the error
         return False
     return True
 
@@ -191,7 +191,7 @@ def _print_plan(rows: Sequence[Row], *, with_wait: bool, is_dry_run: bool) -> No
     from soundini.cli.sounds import print_passages
 
     to_do = [row for row in rows if row.finished is None]
-    to_do.sort(key=lambda row: row.fallback is None)  # the first line says why it is drawn
+    to_do.sort(key=lambda row: row.fallback is None)  # rows that fall back to drawing come first
     print_way(*(row.edit for row in to_do), fallback=to_do[0].fallback if to_do else None)
     if with_wait and (guesses := [row.forecast.seconds for row in to_do if is_slow(row.edit)]):
         print_wait(guesses)

@@ -1,4 +1,4 @@
-"""``soundini demo``: edit a sample clip by a synthetic sound, and write the files that the manual's examples name."""
+"""``soundini demo``: edit a sample clip by a synthetic sound, and write the input files that the manual's examples use."""
 
 import io
 import os
@@ -29,7 +29,7 @@ _EXAMPLE_SOUNDS = {
     "birds.wav": "birds",
     "music.wav": "music",
 }
-"""The effect whose synthetic sound each file gets."""
+"""For each example file, the effect whose synthetic sound it holds."""
 _EXAMPLE_MASKS = {"a.png": (260, 60, 400, 200), "b.png": (280, 60, 420, 200)}
 """The left, top, right and bottom of the ellipse in each mask, in pixels."""
 
@@ -66,19 +66,19 @@ class Demo:
         check_device(self.device)
         is_sample = self.video is None
         video = self.video or demo_clip()
-        film = self.output / "demo.mp4"
-        make_folder_of(film)
+        output_video = self.output / "demo.mp4"
+        make_folder_of(output_video)
         if is_sample:
             print(f"video: frames {START} to {int(END) - 1} of {FILE}, from the package {PACKAGE}")
         image = check_picture(self.output / "before-after.png", force=self.force)
-        asked = [Asked(has_sound=True, values={})]
-        usual = start_of(asked, self.models, self.preset).here()  # what soundini edit would take
-        start = start_of(asked, self.models, self.preset or (None if self.models else "fast"))
+        requested = [Asked(has_sound=True, values={})]
+        default_start = start_of(requested, self.models, self.preset).here()  # as in soundini edit
+        start = start_of(requested, self.models, self.preset or (None if self.models else "fast"))
         fields = starting_fields(start.models, start.preset)
         first = EditRequest(
             video=video,
             sound=self.sound or self._write_crackle(),
-            output=film,
+            output=output_video,
             mask=MaskRequest(
                 box=self.box or (_BICYCLE_BOX if is_sample and not self.sound else None)
             ),
@@ -89,24 +89,24 @@ class Demo:
         )
 
         def announce(request: EditRequest, _loaded: object) -> EditRequest:
-            is_only_edit = request.output == film and not self.sampled
-            print_way(request, fallback=usual.fallback if is_only_edit else None)
+            is_only_edit = request.output == output_video and not self.sampled
+            print_way(request, fallback=default_start.fallback if is_only_edit else None)
             return request
 
         do_edit(first, force=self.force, announce=announce)
         _write_comparison([first], image)
-        print(f"\nThe result is {film}; {image} shows it under the source.")
+        print(f"\nThe result is {output_video}; {image} shows it under the source.")
         if is_sample and (names := write_examples(self.output)):
             print(f"For the manual's examples, {self.output} now has {', '.join(names)}.")
-        if (self.sampled or usual.is_default) and _fetch_clip():
+        if (self.sampled or default_start.is_default) and _fetch_clip():
             second = self._sampled_request(first)
             do_edit(second, force=self.force, announce=announce)
             _write_comparison([first, second], image)
-            print(f"\nDrawn: {film}. Sampled: {second.output}. {image} shows both.")
+            print(f"\nDrawn: {output_video}. Sampled: {second.output}. {image} shows both.")
         return 0
 
     def _sampled_request(self, drawn: EditRequest) -> EditRequest:
-        """Return the same edit by the paper's method."""
+        """Return a copy of a drawn edit's request that uses the paper's method instead."""
         is_sample = self.video is None
         changes = {
             "output": self.output / "demo-sampled.mp4",
@@ -146,7 +146,7 @@ def _write_comparison(requests: list[EditRequest], path: Path) -> None:
 
 
 def write_examples(folder: Path) -> list[str]:
-    """Write the files that the manual's examples name, and return the names of the new ones. Nothing is replaced."""
+    """Write the missing input files of the manual's examples, and return their names. Existing files are kept."""
     from PIL import Image, ImageDraw
 
     from soundini.media.synthetic import START, demo_clip
@@ -177,7 +177,7 @@ def write_examples(folder: Path) -> list[str]:
 
 
 def _fetch_clip() -> bool:
-    """Download CLIP if it is missing. Without it, say so and return False."""
+    """Download CLIP if it is missing. If that fails, print a warning and return False."""
     from soundini.models.joint.paper import find_clip_tokenizer
 
     print("\nNow the paper's method: guided diffusion with CLIP, which takes minutes.")

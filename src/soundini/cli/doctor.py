@@ -31,11 +31,11 @@ if TYPE_CHECKING:
     from soundini.models.packs.pack import ModelPack
 
 _LOWEST_DRIVERS = {"11": 450, "12": 525, "13": 580}
-"""NVIDIA's driver that a major version of CUDA needs on Linux (docs.nvidia.com, CUDA Compatibility)."""
+"""Minimum NVIDIA driver for each major version of CUDA on Linux (docs.nvidia.com, CUDA Compatibility)."""
 _NO_DRIVER = "no NVIDIA driver"
-"""Words of torch's message when it finds no driver."""
+"""Substring of torch's error message when it finds no driver."""
 _MAX_RELATIVE_ERROR = 0.01
-"""Relative difference up to which two devices agree."""
+"""Maximum relative difference between the results of a device and those of the CPU."""
 
 
 @dataclass(frozen=True)
@@ -55,7 +55,7 @@ class Doctor:
     """The device to check and to time. A Mac's GPU, mps, is tried against the CPU in any case."""
 
     def run(self) -> int:
-        """Print everything. Each missing part has its own line."""
+        """Print the report. Anything that is missing gets a line of its own."""
         from soundini.editing.request.default import DEFAULT
 
         if self.prior:
@@ -65,8 +65,8 @@ class Doctor:
             _print_row(name, version)
         _print_codecs()
         _print_downloads()
-        plain = DEFAULT.here()
-        _print_row("a plain edit", shown(plain.fallback or "runs the paper's method"))
+        default_edit = DEFAULT.here()
+        _print_row("a plain edit", shown(default_edit.fallback or "runs the paper's method"))
         names_sampling_pack = self.models not in (None, EMBEDDED, READY_PACK)
         if find_spec("torch") is None and not names_sampling_pack:
             print("compute")
@@ -83,7 +83,7 @@ class Doctor:
 
         device = pick_device(self.device)
         _print_compute(self.device)
-        if not (name := self.models if names_sampling_pack else plain.models):
+        if not (name := self.models if names_sampling_pack else default_edit.models):
             return 0
         if torch.backends.mps.is_available():
             _print_row("Apple's GPU", compare_with_cpu(name, "mps"))
@@ -93,7 +93,7 @@ class Doctor:
         return 0
 
     def _try_prior(self, name: str) -> int:
-        """Sample one image with a prior, and return 1 if CLIP takes it for something else than was asked for."""
+        """Sample one image of a fire with a prior. Return 1 if CLIP classifies it as something else."""
         output = check_picture(self.output or Path("prior.png"), [], force=self.force)
         offer_models(name)
         fields = starting_fields(prior=name)
@@ -152,7 +152,7 @@ def _print_compute(name: str = "auto") -> None:
 
 
 def compare_with_cpu(models: str, name: str) -> str:
-    """Run the networks, their gradients, two steps of the loop and SAM on a device and on the CPU, and say which to use."""
+    """Compare results and speed of the networks and two sampling steps on a device and on the CPU. Return advice."""
     import torch
 
     from soundini.base.boxes import round_side
@@ -189,7 +189,7 @@ def compare_with_cpu(models: str, name: str) -> str:
 
 
 def check_cuda() -> None:
-    """Print which driver this torch needs, and why it leaves a GPU alone."""
+    """Print which driver this build of torch needs, and why it does not use a GPU that is present."""
     import torch
 
     from soundini.models.compute import cuda_fault
@@ -243,12 +243,12 @@ def _print_weights(pack: ModelPack) -> None:
     if pack.sound_encoder:
         trained = f"; {SOUND_HEAD} for the pipeline" if pack.name == SMALL_PACK else ""
         _print_row("sound encoder (auto)", pack.sound_encoder + trained)
-    _print_row("flow (auto)", _name_network(pack.flow, "RAFT"))
+    _print_row("flow (auto)", _describe_network(pack.flow, "RAFT"))
     perceptual = load_perceptual("auto", pack.perceptual_folder)
-    _print_row("perceptual (auto)", _name_network(perceptual, "LPIPS"))
+    _print_row("perceptual (auto)", _describe_network(perceptual, "LPIPS"))
 
 
-def _name_network(network: object, best: str) -> str:
+def _describe_network(network: object, best: str) -> str:
     name = type(network).__name__
     return (
         name if name.upper().startswith(best) else f"{name}; {best} is used where its weights are"
@@ -256,7 +256,7 @@ def _name_network(network: object, best: str) -> str:
 
 
 def _print_speed(pack: ModelPack) -> None:
-    """Print how the pack computes here, and how long sampling takes."""
+    """Print the memory-saving settings that the pack needs on this machine, and how long sampling takes."""
     from soundini.sampling.cost import forecast
 
     preset = preset_of(pack.models)

@@ -1,7 +1,7 @@
 """``soundini edit --dry-run``: print the plan and the cost of an edit, and write no output.
 
-A *pass* is the part of an edit that follows one sound. It has a *stem* for each picture that the sound calls for, such as a sea
-and then a fire. A *window* is a group of frames that are sampled together.
+A *pass* is the part of an edit that follows one sound. It has one *stem* for each thing that the sound shows in turn, such as a
+sea and then a fire. A *window* is a group of frames that are sampled together.
 """
 
 from collections.abc import Iterator, Sequence
@@ -40,21 +40,21 @@ _ROUGH_MATTES = Message(
 
 
 def print_plan(request: EditRequest, *, exact: bool = False) -> None:
-    """Print the plan of an edit, and its time from one measured step.
+    """Print the plan of an edit, and its time as extrapolated from one measured step.
 
     Args:
-        exact: whether to read all of a long video and not only an excerpt, and to make the masks by which the edit is planned.
+        exact: whether to read a long video in full instead of an excerpt, and to compute exact masks instead of rough ones.
     """
     if not exact:
-        with suppress(MaskError, UnheardError):  # only the excerpt or the rough mask may be empty
+        with suppress(MaskError, UnheardError):  # the exact plan may still succeed
             overview = Overview.of(request)
             if excerpts := overview.for_dry_run():
                 return _print_from_excerpts(overview, excerpts)
-            return _print_whole(request, is_rough=True)
-    return _print_whole(request, is_rough=False)
+            return _print_from_full_video(request, is_rough=True)
+    return _print_from_full_video(request, is_rough=False)
 
 
-def _print_whole(request: EditRequest, *, is_rough: bool) -> None:
+def _print_from_full_video(request: EditRequest, *, is_rough: bool) -> None:
     with closing(prepare(request, is_rough=is_rough)) as edit:
         with CONSOLE.status("measuring a step"):
             cost = estimate(edit)
@@ -68,7 +68,7 @@ def _print_whole(request: EditRequest, *, is_rough: bool) -> None:
             for stem in sound_pass.stems:
                 if sound_pass.others:
                     _print_line("picture", stem.label)
-                _print_pass(stem, with_windows=True)
+                _print_stem(stem, with_windows=True)
         seconds, warnings = edit.reading_seconds + cost.seconds, [*edit.warnings]
         if is_rough or edit.unfollowed:  # the exact mattes are still to be made
             matte_seconds = np.count_nonzero(edit.passes[0].footage.is_edited) * cost.matte_seconds
@@ -78,10 +78,10 @@ def _print_whole(request: EditRequest, *, is_rough: bool) -> None:
 
 
 def _print_from_excerpts(overview: Overview, excerpts: Sequence[tuple[range, np.ndarray]]) -> None:
-    """Print the plan of a long edit. Windows are counted for all of it, and the rest is extrapolated.
+    """Print the plan of a long edit. Windows are counted over the full length, and the costs are extrapolated.
 
     Args:
-        excerpts: for each sound, the frames to read, and its level in all frames.
+        excerpts: for each sound, the frames to read, and the sound's level in every frame of the edit.
     """
     models = ModelCache()
     with ExitStack() as stack:
@@ -95,15 +95,15 @@ def _print_from_excerpts(overview: Overview, excerpts: Sequence[tuple[range, np.
     seconds = 0.0
     for edit, (frames, level), cost in zip(edits, excerpts, costs, strict=True):
         (excerpt,) = edit.passes
-        whole = overview.extended(excerpt, level)
-        audible = f"heard in {np.count_nonzero(whole.cues.strength)} frames"
+        full_pass = overview.extended(excerpt, level)
+        audible = f"heard in {np.count_nonzero(full_pass.cues.strength)} frames"
         heard = f"in {frames[0]} to {frames[-1]}, {describe_sound(excerpt, with_end=False)}"
         _print_line("sound", f"{edit.request.sound_path}: {audible}; {heard}")
         if excerpt.follows_plan:
             print_passages(edit.plan_lines(0))
-        _print_pass(whole, with_windows=False)
-        seconds += cost.seconds * whole.edited_frames / max(1, excerpt.edited_frames)
-        seconds += edit.reading_seconds + whole.edited_frames * cost.matte_seconds
+        _print_stem(full_pass, with_windows=False)
+        seconds += cost.seconds * full_pass.edited_frames / max(1, excerpt.edited_frames)
+        seconds += edit.reading_seconds + full_pass.edited_frames * cost.matte_seconds
     warnings = [*dict.fromkeys(note for edit in edits for note in (*edit.notes, *edit.surprises))]
     if any(cost.matte_seconds for cost in costs):
         warnings.append(_ROUGH_MATTES)
@@ -126,8 +126,8 @@ def _print_inputs(edit: FileEdit, frames: Sequence[int], seconds: float) -> None
     _print_line("models", f"{edit.pack.name} {use}")
 
 
-def _print_pass(stem: Pass, *, with_windows: bool) -> None:
-    """Print what is drawn, painted and sampled for one picture, and if asked a line for each window."""
+def _print_stem(stem: Pass, *, with_windows: bool) -> None:
+    """Print what is drawn, painted and sampled for one stem, and optionally a line for each window."""
     if stem.drawing is not None:
         height, width = stem.drawing.size
         names = ", ".join(stem.drawing.settings) or "nothing"

@@ -72,20 +72,20 @@ class Edit(EditOptions):
 
 
 def _compare_with_record(record: Record, request: EditRequest, output: Path) -> None:
-    """Print whether an edit by ``--recipe`` came out as it was recorded, and if not, what may be the reason."""
+    """Print whether an edit with ``--recipe`` reproduced the recorded output, and if not, the possible reasons."""
     for name, digest in record.inputs.items():
-        if os.path.isfile(name) and file_hash(Path(name)) != digest:  # noqa: PTH113 -- of any name
+        if os.path.isfile(name) and file_hash(Path(name)) != digest:  # noqa: PTH113 -- never raises
             print_warning(f"{Path(name).name} is another file than the recipe was made with")
-    then, now = record.versions, read_json(sidecar_path(output))["versions"]
-    if MATTES in then and MATTES in now and then[MATTES] != now[MATTES]:
-        print_warning(f"the recipe had other mattes: {then[MATTES]}, and now {now[MATTES]}")
+    old, new = record.versions, read_json(sidecar_path(output))["versions"]
+    if MATTES in old and MATTES in new and old[MATTES] != new[MATTES]:
+        print_warning(f"the recipe had other mattes: {old[MATTES]}, and now {new[MATTES]}")
     recorded = record.request.model_copy(update={"output": request.output, "layer": request.layer})
     if request != recorded or request.has_film != record.request.has_film:
-        return  # the options have made it another edit
+        return  # the options changed the edit, so its output may differ
     if file_hash(output) == record.output.get("sha256"):
         print_line("record", "the same bytes as recorded")
         return
-    updates = ", ".join(f"{k} {then[k]} -> {v}" for k, v in now.items() if then.get(k, v) != v)
+    updates = ", ".join(f"{k} {old[k]} -> {v}" for k, v in new.items() if old.get(k, v) != v)
     print_line("record", "not the bytes that were recorded" + (f" ({updates})" if updates else ""))
 
 

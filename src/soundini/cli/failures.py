@@ -13,19 +13,19 @@ MAX_MESSAGE_CHARS = 1000
 
 
 class Failures:
-    """The bad files of a command that takes several. Its exit code is 0 until there is one."""
+    """Reports the errors of a command that takes several files. ``exit_code`` is 0 until a file fails."""
 
     exit_code = 0
 
     @contextmanager
     def reported(self, path: Path) -> Iterator[None]:
-        """Print what is wrong with a file under its name, and continue after the block."""
+        """Catch an error in the block, print it with the file's name, and continue after the block."""
         try:
             yield
         except SoundiniError as error:
-            words = shown(error.message)
-            named = words if str(path) in words else f"{path}: {words}"
-            self.exit_code = fail(named, error.exit_code, error)
+            text = shown(error.message)
+            message = text if str(path) in text else f"{path}: {text}"
+            self.exit_code = fail(message, error.exit_code, error)
 
 
 def fail(

@@ -1,4 +1,4 @@
-"""Download weights after the user has seen their sizes and licences, and confirm.
+"""Download weights, once the user has seen their sizes and licences and has confirmed.
 
 ``soundini weights fetch`` does so on request, and edits offer it in a terminal if they lack a model.
 """
@@ -77,7 +77,7 @@ def fetch(
 
 
 def offer_models(prior: str | None = None, listener: str | None = None) -> None:
-    """In a terminal, offer to download the models that a user names, and CLIP and the tiny decoder for a prior."""
+    """In a terminal, offer to download the named models if they are missing. A prior also needs CLIP and the tiny decoder."""
     if not can_ask():
         return
     for name, architectures in ((prior, PRIORS), (listener, LISTENERS)):
@@ -98,7 +98,7 @@ def offer_models(prior: str | None = None, listener: str | None = None) -> None:
 
 
 def offer_method() -> None:
-    """In a terminal, offer to download what the paper's method needs. A failure only warns: a plain edit can go on."""
+    """In a terminal, offer to download the paper's models. A failure only warns, since a default edit falls back to drawing."""
     if can_ask():
         print("the paper's method needs CLIP, and finds better outlines with the other networks")
         try:
@@ -110,7 +110,7 @@ def offer_method() -> None:
 
 
 def offer_clip() -> None:
-    """In a terminal, offer to download what the sampling of a material needs."""
+    """In a terminal, offer to download CLIP, which is needed to sample a new material."""
     if can_ask():
         print("this is no effect and no ready material, and sampling it needs CLIP")
         fetch([LIGHT_PACK])
@@ -228,7 +228,7 @@ def print_import(done: Imported) -> None:
 
 
 def confirm(question: str) -> bool:
-    """Ask for a yes; without a terminal, raise an error that names ``--yes``."""
+    """Ask a yes/no question. Without a terminal, raise an error that suggests ``--yes``."""
     if not can_ask():
         raise ConfigError("this needs a yes, and there is no terminal to ask; add --yes")
     return input(f"{question} [y/N] ").strip().lower() in ("y", "yes")

@@ -22,7 +22,7 @@ _GAP = 4
 
 
 def check_picture(path: Path, inputs: Iterable[Path] = (), *, force: bool = False) -> Path:
-    """Check that a PNG can be written. It never replaces an input, and only with ``force`` a file of another program."""
+    """Check that a PNG may be written to a path. Inputs are never replaced, and files of other programs only with ``force``."""
     if path.suffix.lower() != ".png":
         raise MediaError(
             "{file}: a picture is written as PNG; choose a name that ends in .png", file=path
@@ -35,7 +35,7 @@ def check_picture(path: Path, inputs: Iterable[Path] = (), *, force: bool = Fals
 
 
 def write_png(path: Path, rgb: np.ndarray) -> None:
-    """Write ``uint8 [H, W, 3]`` atomically, with the mark by which soundini knows its own files."""
+    """Write ``uint8 [H, W, 3]`` atomically, with a tag by which soundini recognises its own files."""
     from PIL import Image
     from PIL.PngImagePlugin import PngInfo
 
@@ -48,19 +48,19 @@ def write_png(path: Path, rgb: np.ndarray) -> None:
 
 
 def strip(rows: Sequence[Sequence[np.ndarray]]) -> np.ndarray:
-    """Combine rows of images ``uint8 [H, W, 3]`` of one size, shrunk if they are wider than 4096 pixels together."""
+    """Arrange rows of equally sized ``uint8 [H, W, 3]`` images in a grid, downscaled if a row is wider than 4096 pixels."""
     import cv2
     import numpy as np
 
     height, width = rows[0][0].shape[:2]
     scale = min(1.0, _MAX_STRIP_WIDTH / (width * len(rows[0])))
     width, height = (max(1, round(side * scale)) for side in (width, height))
-    down, across = height + _GAP, width + _GAP
-    sheet = np.full((len(rows) * down - _GAP, len(rows[0]) * across - _GAP, 3), 255, np.uint8)
+    step_y, step_x = height + _GAP, width + _GAP
+    sheet = np.full((len(rows) * step_y - _GAP, len(rows[0]) * step_x - _GAP, 3), 255, np.uint8)
     for y, row in enumerate(rows):
         for x, image in enumerate(row):
             small = cv2.resize(image, (width, height), interpolation=cv2.INTER_AREA)
-            sheet[y * down :, x * across :][:height, :width] = small
+            sheet[y * step_y :, x * step_x :][:height, :width] = small
     return sheet
 
 
@@ -80,9 +80,9 @@ def write_curve(
 
     Args:
         times: seconds in the video.
-        values: the level at each of them.
-        sound_times: seconds in the sound, negative before it begins. ``sound.envelope`` reads them, so that it gives the same
-            curve again. They are empty for a sound that repeats.
+        values: the effect's level at each time.
+        sound_times: seconds in the sound, negative before it begins. With them, ``sound.envelope`` can reproduce the curve
+            from the file. The column stays empty for a sound that loops.
     """
     rows: list[dict[str, float | None]] = [
         {"time": round(time, 4), "value": round(value, 4), "sound_time": None}
@@ -90,7 +90,7 @@ def write_curve(
     ]
     if sound_times is not None and list(sound_times) == sorted(sound_times):
         for row, time, following in zip(rows, sound_times, [*sound_times[1:], 0], strict=True):
-            # The value just before the sound begins is that of its start, and holds for all frames before.
+            # The last frame before the sound begins gets time 0. When the curve is read, its value holds for earlier frames.
             row["sound_time"] = round(max(time, 0), 4) if time >= 0 or following > 0 else None
     if path.suffix.lower() == ".json":
         text = json.dumps(rows) + "\n"

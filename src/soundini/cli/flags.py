@@ -10,16 +10,16 @@ from tyro.conf import FlagCreatePairsOff, Positional, Suppress
 from soundini.config.short_names import EDIT_OPTIONS, MASK_OPTIONS
 
 SETTING_OF = MASK_OPTIONS | EDIT_OPTIONS
-"""The setting for which each flag is short: ``heard_as`` for ``sound.heard_as``."""
+"""Maps each shorthand flag to its setting, such as ``heard_as`` to ``sound.heard_as``."""
 FLAG_OF = {setting: flag for flag, setting in SETTING_OF.items()}
 
 
 @dataclass(frozen=True)
 class RunningCommand:
-    """The command that runs, among all others.
+    """The command that is running, together with the flags of all commands.
 
     Args:
-        name: its words, such as ``mask export``; empty if the arguments name no command.
+        name: the subcommand, such as ``mask export``; empty if the arguments name no command.
         all_flags: the long flags of every command, by its name.
     """
 
@@ -31,7 +31,7 @@ class RunningCommand:
         return self.all_flags.get(self.name, frozenset())
 
     def other_command_with(self, flag: str) -> str | None:
-        """Return the first command that has a flag, or None if this one has it or none does."""
+        """Return the first other command that has a flag, or None if the running command has it or no command does."""
         names = (name for name, flags in self.all_flags.items() if flag in flags)
         return None if flag in self.flags else next(names, None)
 
@@ -45,7 +45,7 @@ def running_command() -> RunningCommand:
 
 @contextmanager
 def as_running_command(argv: Sequence[str], commands: Any) -> Iterator[None]:
-    """Within the block, take the command that some arguments name as the running one.
+    """Within the block, make :func:`running_command` return the command that ``argv`` names.
 
     Args:
         commands: a union of tyro's subcommands.

@@ -1,4 +1,4 @@
-"""Say what each sound is heard as before minutes are spent on sampling, and ask the user where the classifier is unsure.
+"""Print how each sound is classified before minutes are spent on sampling, and ask the user where the classifier is unsure.
 
 A *passage* is a stretch of the recording with one kind of sound. The answers become the setting ``sound.heard_as``.
 """
@@ -23,11 +23,11 @@ from soundini.sound.track.stems import with_own_ranges
 
 
 def confirm_guesses(request: EditRequest) -> tuple[EditRequest, list[Message], Reading | None]:
-    """Print what each sound of the paper's method is heard as, and let the user correct it.
+    """Print how each sound is classified for the paper's method, and let the user correct the result.
 
     Returns:
-        The request with the user's answers, the warnings that need no repeating, and the classified sounds for the edit to take
-        over. Those are None if the user has corrected a guess, because that changes how a sound is measured.
+        The request with the user's answers, the warnings that need not be printed again, and the classified sounds for reuse.
+        The sounds are None if the user has corrected a guess, because that changes how a sound is measured.
     """
     if request.models != SMALL_PACK:
         return request, [], None
@@ -46,7 +46,7 @@ def confirm_guesses(request: EditRequest) -> tuple[EditRequest, list[Message], R
         track = listen(sound, listener)
         loaded[number] = replace(loaded[number], track=track)
         track = with_own_ranges(track) if recipe.samples_frames else track
-        if sound.sound and not track.strength.any():  # the part is silent, so name what comes later
+        if sound.sound and not track.strength.any():  # silent part: classify the whole sound
             track = hear(sound.sound, listener, recipe.sound)
         print_line("heard", f"{name}{format_shares(track.summary)}")
         doubts = list(sound_doubts(track))
@@ -61,14 +61,14 @@ def confirm_guesses(request: EditRequest) -> tuple[EditRequest, list[Message], R
 
 
 def _ask_about_passages(track: SoundTrack) -> str | None:
-    """Ask about each doubtful passage, and return ``sound.heard_as``: empty if the guesses hold, None if nobody was asked."""
-    found = passages(track)
+    """Ask about each doubtful passage, and return ``sound.heard_as``: empty if all are confirmed, None if none was asked."""
+    all_passages = passages(track)
     is_terminal = can_ask() and sys.stdout.isatty()
-    if not (is_terminal and track.table and any(passage.is_doubtful for passage in found)):
+    if not (is_terminal and track.table and any(passage.is_doubtful for passage in all_passages)):
         return None
-    word_from: dict[float, str] = {}
+    word_by_time: dict[float, str] = {}
     heard_until, is_changed = -1.0, False
-    for passage in found:
+    for passage in all_passages:
         sound_times = passage.track.aligned.moments.round(2)
         if sound_times[0] <= heard_until:  # a loop plays it again
             continue
@@ -79,19 +79,19 @@ def _ask_about_passages(track: SoundTrack) -> str | None:
         word = guess.word
         if passage.is_doubtful:
             others = [other for other in guesses_of(passage, row) if other.name != guess.name]
-            word = _ask_for_word(passage, [guess, *others], names_time=len(found) > 1)
-        word_from[float(sound_times[0]) if word_from else 0.0] = word
+            word = _ask_for_word(passage, [guess, *others], with_time=len(all_passages) > 1)
+        word_by_time[float(sound_times[0]) if word_by_time else 0.0] = word
         is_changed |= word != guess.word
     if not is_changed:
         return ""
-    timeline = ",".join(f"{begin:g}s:{word}" for begin, word in word_from.items())
-    return timeline if len(word_from) > 1 else word_from[0.0]
+    timeline = ",".join(f"{begin:g}s:{word}" for begin, word in word_by_time.items())
+    return timeline if len(word_by_time) > 1 else word_by_time[0.0]
 
 
-def _ask_for_word(passage: Passage, guesses: list[Guess], *, names_time: bool) -> str:
-    """Let the user choose one of some guesses, by default the first, or name another sound."""
+def _ask_for_word(passage: Passage, guesses: list[Guess], *, with_time: bool) -> str:
+    """Let the user choose a guess, by default the first, or type another kind of sound. Return its word for ``heard_as``."""
     begin, end = (passage.track.aligned.began + time for time in (passage.begin, passage.end))
-    span = f" from {begin:.1f} to {end:.1f} s" if names_time else ""
+    span = f" from {begin:.1f} to {end:.1f} s" if with_time else ""
     print(f"it is not clear what the sound is{span}:")
     choices = {"": guesses[0].word}
     for number, guess in enumerate(guesses, 1):

@@ -27,8 +27,8 @@ if TYPE_CHECKING:
     from soundini.sound.track.hearing import Classes, SoundTrack
 
 _MIN_LISTED_SHARE = 0.05
-"""Smallest share of a class that is listed next to the likeliest."""
-_SPARE_COLOURS = ("#78716c", "#e879f9", "#facc15")
+"""Minimum share for a class to be listed beside the likeliest one."""
+_FALLBACK_COLOURS = ("#78716c", "#e879f9", "#facc15")
 _WAVEFORM_POINTS = 1200
 _PANEL_INCHES = 2.6
 
@@ -73,7 +73,7 @@ class Hear:
                 models=self.models,
             )
         config = SoundConfig(table=read_table_file(self.table) if self.table else "")
-        found: list[tuple[str, SoundTrack]] = []
+        to_plot: list[tuple[str, SoundTrack]] = []
         failures = Failures()
         for path in self.sounds:
             with failures.reported(path):
@@ -87,9 +87,9 @@ class Hear:
                 for doubt in sound_doubts(heard):
                     print(f"warning: {path}: {shown(doubt)}", file=sys.stderr)
                 if self.plot is not None:
-                    found.append((path.name, heard))
-        if self.plot is not None and found:
-            _write_plot(self.plot, found)
+                    to_plot.append((path.name, heard))
+        if self.plot is not None and to_plot:
+            _write_plot(self.plot, to_plot)
             print(f"{self.plot} shows it", file=sys.stderr if self.json else sys.stdout)
         return failures.exit_code
 
@@ -107,14 +107,14 @@ def _format_passages(path: Path, heard: SoundTrack) -> str:
             format_shares(shares, _MIN_LISTED_SHARE),
         )
         lines.append(f"  {span:>16}  {passage.effect:<12} {share:>4.0%}  {details}".rstrip())
-        lines += (f"  {'':16}  with {sound}" for sound in _second_sounds(passage.track))
+        lines += (f"  {'':16}  with {sound}" for sound in _describe_secondary_sounds(passage.track))
     if heard.phrase:
         lines.append(f'  in words: "{heard.phrase}"')
     return "\n".join(lines)
 
 
-def _second_sounds(track: SoundTrack) -> Iterator[str]:
-    """Name each sound that is heard beside the main one, with the time at which it begins."""
+def _describe_secondary_sounds(track: SoundTrack) -> Iterator[str]:
+    """Yield the name and the start time of each sound that is heard beside the main one."""
     from soundini.base.runs import runs
     from soundini.sound.hearing.said import short_name
 
@@ -142,7 +142,7 @@ def _format_json(path: Path, heard: SoundTrack) -> str:
 
 
 def _shares_over_time(classes: Classes, least: float) -> dict[str, list[float]]:
-    """Return the shares over time of those classes that ever reach some share."""
+    """Return the share over time of each class that ever reaches the share ``least``."""
     columns = zip(classes.names, classes.shares.T.tolist(), strict=True)
     return {name: [round(v, 4) for v in column] for name, column in columns if max(column) >= least}
 
@@ -175,7 +175,7 @@ def _write_plot(path: Path, sounds: Sequence[tuple[str, SoundTrack]]) -> None:
         effects = heard.predicted_effects
         visible = _shares_over_time(effects, 0.01)
         names = [name for name in effects.mean if name in visible]
-        spare = iter(_SPARE_COLOURS * len(names))
+        spare = iter(_FALLBACK_COLOURS * len(names))
         shares.stackplot(
             heard.aligned.times,
             [effects.shares[:, effects.names.index(name)] for name in names],

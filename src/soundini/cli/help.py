@@ -57,7 +57,7 @@ def commands_help(description: str, groups: Mapping[str, Mapping[str, type]]) ->
 
 
 def edit_help(name: str, command: type, *, with_rare: bool) -> str:
-    """Return the help of a command that takes the options of an edit. Unless they are asked for, rare ones are only named."""
+    """Return the help of ``edit`` or ``preview``. Without ``with_rare``, rare options are listed but not explained."""
     texts = {"and": _AND_HELP} | {x: describe_flag(x, names_setting=with_rare) for x in SETTING_OF}
     for options in (ClipOptions, MaskOptions, RecipeOptions, command):
         texts |= _field_docstrings(options)
@@ -82,7 +82,7 @@ def _first_paragraph(command: type) -> str:
 
 
 def _split_usages(usages: str, texts: Mapping[str, str]) -> Iterator[tuple[str, str]]:
-    """Split usages such as ``--seed N; --track``, and yield the field name and the usage of those that have a help text."""
+    """Split a list such as ``--seed N; --track``, and yield the field name and the usage of each option with a help text."""
     for usage in usages.split("; "):
         key = usage.partition("--")[2].split()[0].replace("-", "_")
         if key in texts:

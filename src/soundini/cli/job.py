@@ -1,4 +1,4 @@
-"""Run one edit for ``soundini edit``, ``resume`` and ``demo``: check its files, prepare it, show its progress and sum it up.
+"""Run one edit for ``soundini edit``, ``resume`` and ``demo``: check its files, prepare it, show progress, print a summary.
 
 The edit runs as a *job*, a folder from which it can be resumed.
 """
@@ -62,7 +62,7 @@ def prepare(
     Args:
         pack: the models, if they are loaded already.
         excerpt: the frames to read, or None for all.
-        is_rough: whether quick, rough masks will do.
+        is_rough: whether to plan with quick, approximate masks.
         heard: the sounds, if they are loaded already.
     """
     reading = replace(heard or Reading(), excerpt=excerpt, is_rough=is_rough)
@@ -80,14 +80,14 @@ def do_edit(
     force: bool = False,
     announce: Callable[[EditRequest, list[LoadedSound]], EditRequest],
 ) -> FileDone:
-    """Run a new edit. Whatever can be refused or said is, before the slow work begins.
+    """Run a new edit. All checks and announcements come before the slow work begins.
 
     Args:
-        folder: the job's folder; None for a new one among the others.
+        folder: the job's folder; None for a new one in the default location.
         curve: the file for the effect's level at each frame. Further sounds get ``curve-2.csv`` and so on.
         force: whether to replace files that soundini did not write.
-        announce: chooses and prints the ways of editing, once the outputs are found free. It adds the sounds that it has
-            heard for that to its list.
+        announce: chooses and prints how each sound is edited (drawn, painted or sampled), after the outputs are checked. It
+            appends any sounds that it loads to the given list, for reuse.
     """
     preview = PreviewFile(preview_file, request.inputs, force=force)
     curves = _check_curves(curve, request, force=force) if curve else []
@@ -140,7 +140,7 @@ def resume(
 
 
 def _check_curves(first: Path, request: EditRequest, *, force: bool) -> list[Path]:
-    """Name and check a file for the curve of each sound."""
+    """Return one checked output path for the curve of each sound."""
     others = (first.with_stem(f"{first.stem}-{n + 2}") for n in range(len(request.also)))
     paths = [first, *others]
     for path in paths:
@@ -153,13 +153,13 @@ def _check_curves(first: Path, request: EditRequest, *, force: bool) -> list[Pat
 
 
 def _limit_heap(request: EditRequest) -> None:
-    """Lower the peak memory of the paper's method, in which sampling and the threads of compositing take turns."""
+    """Lower the peak memory of the paper's method, by letting sampling and the compositing threads share one heap."""
     if any(recipe.samples_frames for recipe in request.recipes):
         share_one_heap()
 
 
 def _print_rough_plan(request: EditRequest, heard: Reading | None) -> Pack | None:
-    """Print a rough plan and the time, if the exact plan has to wait for SAM. Return the models, if they were loaded."""
+    """Print a provisional plan and time if the exact plan must wait for SAM's masks. Return the models if they were loaded."""
     if any(map(_needs_masks_first, request.each)) and following.load_network():
         with suppress(MaskError), closing(prepare(request, is_rough=True, heard=heard)) as edit:
             for number, sound_pass in enumerate(edit.passes):
@@ -180,7 +180,7 @@ def _needs_masks_first(request: EditRequest) -> bool:
 
 
 def _create_job(edit: FileEdit, folder: Path | None) -> Job | None:
-    """Create the job of an edit. If the usual folder cannot be written, print a warning and return None."""
+    """Create the job of an edit. If the default folder cannot be written, print a warning and return None."""
     try:
         return Job.create(edit, folder)
     except MediaError as error:
@@ -211,7 +211,7 @@ def _show_edit(
     print_mattes(edit.request, covers_ground=edit.covers_ground)
     print_sounds(edit, printed_warnings)
     printed_warnings = edit.warnings
-    # If the clip was edited before, only a first step shows that the cache has no samples for it.
+    # The samples may be cached from an earlier edit. Print a time only once a first step shows that they are not.
     may_be_cached = edit.steps and edit.request.recipe.samples_frames and not edit.unfollowed
     expected_seconds = 0.0 if may_be_cached else _print_time(edit)
     end = event = None
@@ -236,7 +236,7 @@ def _show_edit(
 
 
 def _print_time(edit: FileEdit) -> float:
-    """Print and return the seconds that the edit takes, or 0 if they cannot be measured in a moment."""
+    """Print and return the estimated seconds of the edit. Return 0 if they cannot be estimated quickly."""
     with CONSOLE.status("measuring a step"):
         seconds = rough_seconds(edit)
     if seconds:

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from soundini.editing.jobs.listing import JobStatus
 
 _KEPT_STATES = {"running": "is running", "newer": "is of a newer soundini"}
-"""Why jobs in some states are not deleted."""
+"""The states in which a job is not deleted, with the reason that is printed."""
 _Folder = Annotated[Path | None, arg(name="in", metavar="FOLDER", help_behavior_hint="")]
 
 

@@ -38,7 +38,7 @@ class _MaskCommand:
     mask_flags: MaskFlags = field(default_factory=MaskFlags)
 
     def request(self, output: Path | None, example: str) -> EditRequest:
-        """Return an edit with the mask of the options. ``example`` is the name of an output, for the error message."""
+        """Build an edit request from the mask options. ``example`` is an output name to suggest in the error message."""
         asked = self.mask.apply_to(MaskRequest())
         if self.clip.video is None or output is None or asked == MaskRequest():
             raise ConfigError(
@@ -58,7 +58,7 @@ class _MaskCommand:
 def _making_masks(
     request: EditRequest, notes: list[Message]
 ) -> Iterator[tuple[VideoInfo, FootageReader, MaskSpool]]:
-    """Make the mask of each frame, on disk. At the end, print ``notes``, to which the caller may add."""
+    """Compute the mask of each frame, and buffer the masks on disk. On exit, print ``notes``, which the caller may extend."""
     from soundini.cli.progress import preparation_status
     from soundini.editing.inputs import making_masks
     from soundini.events import MaskMade

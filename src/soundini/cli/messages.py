@@ -1,4 +1,4 @@
-"""Print labelled lines and warnings, with each recommended option written as the running command takes it."""
+"""Print labelled lines and warnings. Options that a message recommends are spelled as the running command accepts them."""
 
 from soundini.cli.flags import FLAG_OF, running_command
 from soundini.errors import Message, Option, shell_command
@@ -28,7 +28,7 @@ def format_count(number: int, noun: str) -> str:
 
 
 def _spell_option(option: Option) -> str:
-    """Write an option for the running command. If that lacks it, name one that has it: ``soundini edit --heard-as rain``."""
+    """Spell an option for the running command, or prefix it with a command that has it: ``soundini edit --heard-as rain``."""
     command = running_command()
     name, value = FLAG_OF.get(option.name, option.name), option.value
     flag = "--and" if name == "also" else f"--{name.replace('_', '-')}"

@@ -1,4 +1,4 @@
-"""Declare the options that several commands share, and turn those of an edit into its request.
+"""Declare the options that several commands share, and build an ``EditRequest`` from the options of an edit.
 
 An edit may have several sounds, whose options ``--and`` separates. With ``--recipe``, options override a stored request.
 """
@@ -60,7 +60,7 @@ def describe_flag(flag: str, *, names_setting: bool = True) -> str:
 
 
 def _make_flags_class(name: str, settings: dict[str, str]) -> type:
-    """Make a dataclass with an optional flag for each of some settings. The values stay texts, for the settings to parse."""
+    """Make a dataclass with one optional flag per setting. The values stay strings, which the settings parse later."""
     fields: list[tuple[str, Any, Any]] = []
     for flag, key in settings.items():
         kind: Any = _SETTINGS[key].annotation
@@ -88,13 +88,13 @@ else:
 
 
 def flag_assignments(flags: MaskFlags | EditFlags) -> list[str]:
-    """Return the flags that were given as assignments of ``--set``."""
+    """Convert the given flags to ``KEY=VALUE`` assignments, as ``--set`` takes them."""
     given = {flag: value for flag, value in vars(flags).items() if value not in (None, False)}
     return [with_curve(f"{SETTING_OF[flag]}={json.dumps(x)}") for flag, x in given.items()]
 
 
 def check_device(name: str) -> None:
-    """Refuse a device that is not there, before any work is done."""
+    """Raise an error for an unavailable device, before any work is done."""
     if name not in ("auto", "cpu") and find_spec("torch") is not None:
         from soundini.models.compute import pick_device
 
@@ -155,16 +155,16 @@ class MaskOptions:
     """Something to add to the region. It takes the same values as --keep."""
 
     def apply_to(self, stored: MaskRequest) -> MaskRequest:
-        """Change a stored mask by the options. A region replaces its region; --keep and --add join its own, unless "none"."""
+        """Apply the options to a stored mask. A new region replaces the old; --keep and --add append, and "none" clears them."""
         no_corrections = {"keep": (), "add": ()}
         given = {name: value for name, value in vars(self).items() if name != "mask"}
         for name in no_corrections:
             earlier = () if "none" in given[name] else getattr(stored, name)
             given[name] = [text for text in (*earlier, *given[name]) if text != "none"]
-        asked = MaskRequest(paths=self.mask, **given)
-        names_region = asked.model_copy(update=no_corrections) != MaskRequest()
-        region = asked if names_region else stored
-        return region.model_copy(update=no_corrections).corrected(asked)
+        requested = MaskRequest(paths=self.mask, **given)
+        names_region = requested.model_copy(update=no_corrections) != MaskRequest()
+        region = requested if names_region else stored
+        return region.model_copy(update=no_corrections).corrected(requested)
 
 
 @dataclass(frozen=True)
@@ -217,7 +217,7 @@ class EditOptions:
 
     @property
     def _assignments(self) -> list[str]:
-        """All settings that are given for this sound, with the contents of the files that they name."""
+        """All ``KEY=VALUE`` settings given for this sound, with tables and curves read in from their files."""
         assignments = [*flag_assignments(self.edit_flags), *flag_assignments(self.mask_flags)]
         if self.recipe.table:
             assignments.append(f"sound.table={json.dumps(read_table_file(self.recipe.table))}")
@@ -229,7 +229,7 @@ class EditOptions:
 
     @property
     def _start(self) -> Start:
-        """The models and the preset to which the options apply, on a machine that has all models."""
+        """The models and the preset that the options modify, before any fallback for models that are not installed."""
         with no_collection():
             from soundini.editing.request.default import Asked, start_of
 
@@ -256,7 +256,7 @@ class EditOptions:
             fields |= {"output": output or layer, "layer": layer}
         elif options.recipe:
             for name in filter(None, (fields.get("output"), fields.get("layer"))):
-                _refuse_recorded_output(Path(name), options.recipe)
+                _check_recorded_output(Path(name), options.recipe)
         given = vars(self.clip) | {"sound": options.sound, "driven_by": options.driven_by}
         fields |= {name: value for name, value in given.items() if value is not None}
         _refuse_incomplete(fields)
@@ -271,7 +271,7 @@ class EditOptions:
         return record.unpack_masks(request)
 
     def _merge_added_sounds(self, recipe: Recipe, stored: Sequence[Any]) -> dict[str, Any]:
-        """Return the fields ``also`` and ``recipe``, which takes over the settings that all sounds share.
+        """Return the request's fields ``also`` (the added sounds) and ``recipe``, which gets the settings that all sounds share.
 
         The options after the first ``--and`` change the recipe file's second sound, and so on.
         """
@@ -305,7 +305,7 @@ class EditOptions:
     def decide(self, request: EditRequest, loaded: list[LoadedSound] | None = None) -> EditRequest:
         """Choose whether each sound is drawn, painted or sampled, and offer to download what that needs.
 
-        A recorded edit keeps these *ways*, unless an option changes what they depend on. For ``loaded``, see ``choose_ways``.
+        A recorded edit keeps these *ways*, unless an option affects the choice. ``loaded`` receives the sounds loaded here.
         """
         with no_collection():
             from soundini.editing.overview import Overview
@@ -332,14 +332,14 @@ class EditOptions:
         *,
         width: int = LABEL_WIDTH,
     ) -> EditRequest:
-        """Decide the ways, and print them."""
+        """Call :meth:`decide`, and print the result."""
         request = self.decide(request, loaded)
         print_way(request, width=width, fallback=self._start.here().fallback)
         return request
 
 
 def _pin_marks(stored: EditRequest, clip: ClipOptions) -> dict[str, Any]:
-    """Tie the points and boxes of a recorded edit to its first frame, if the options name another part of the same video."""
+    """Pin the mask points and boxes of a recorded edit to its original first frame, if ``--start`` moves that frame."""
     from soundini.editing.request.part import part_bounds
     from soundini.media.photograph import open_footage
 
@@ -376,8 +376,8 @@ def _refuse_incomplete(fields: dict[str, Any]) -> None:
         raise ConfigError("name the output: -o out.mp4")
 
 
-def _refuse_recorded_output(output: Path, recipe: Path) -> None:
-    """Refuse the output that a recipe names, unless it is next to the recipe and does not exist."""
+def _check_recorded_output(output: Path, recipe: Path) -> None:
+    """Raise an error unless the output that a recipe file names lies next to that file and does not exist yet."""
     if output.resolve().parent != recipe.resolve().parent:
         raise ConfigError(
             "{file} names an output outside its folder, {output}; choose one: -o out.mp4",
@@ -393,7 +393,7 @@ def _refuse_recorded_output(output: Path, recipe: Path) -> None:
 
 
 def read_table_file(path: Path) -> str:
-    """Return the checked text of a ``--table``."""
+    """Read and validate the file of ``--table``."""
     from soundini.sound.track.hearing import check_table
 
     try:
@@ -414,7 +414,7 @@ def join_sounds(commands: Sequence[Any]) -> Any:
 
 
 def _with_last_values(groups: Sequence[Any]) -> Any:
-    """Return the first of some dataclasses, with each plain option from the last one that has it."""
+    """Merge dataclasses into the first one. Each plain field takes the last value that differs from its default."""
     given = {
         option.name: getattr(group, option.name)
         for group in groups

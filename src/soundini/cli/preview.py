@@ -17,20 +17,20 @@ from soundini.events import EditDone, FrameDone
 from soundini.sound.track.onsets import least_strength
 
 _FLASH_SECONDS = 0.2
-"""Time after an onset in which its flash hides the rest of the effect."""
+"""Time after an onset during which the flash hides the rest of the effect."""
 _PEAK_SECONDS = 0.5
-"""Time after an onset within which its sound is loudest."""
+"""Maximum delay between an onset and the peak of its sound."""
 _COVER_SECONDS = 1.0
-"""Time in which a material rises over its object."""
+"""Time that a material takes to cover its object."""
 _WEIGHT_WITHOUT_ONSET = 2**-4
-"""Weight of frames that are far from the onsets that the user gave."""
+"""Weight, in choosing the loudest frame, of frames that are far from the onsets that the user gave."""
 
 type Previews = list[tuple[np.ndarray, np.ndarray, int]]
-"""For each frame its source, its edit and its number in the video."""
+"""For each frame: the source image, the edited image, and its number in the video."""
 
 
 def edit_few_frames(request: EditRequest, count: int, *, exact: bool) -> Previews:
-    """Edit some frames where the sound is loudest. With ``exact``, the whole video is read."""
+    """Edit ``count`` frames where the sound is loudest. With ``exact``, the whole video is read."""
     excerpts = [None] if exact else Overview.of(request).around_loudest(count)
     try:
         return _edit_excerpts(request, excerpts, count if len(excerpts) == 1 else 1)
@@ -39,7 +39,7 @@ def edit_few_frames(request: EditRequest, count: int, *, exact: bool) -> Preview
 
 
 def _edit_excerpts(request: EditRequest, excerpts: Sequence[range | None], count: int) -> Previews:
-    """Edit ``count`` frames of each excerpt, where None is the whole video. Print the warnings that hold for all."""
+    """Edit ``count`` frames of each excerpt, where None is the whole video. Print the warnings that all excerpts share."""
     previews: Previews = []
     warnings: list[set[str]] = []
     pack = None
@@ -48,7 +48,7 @@ def _edit_excerpts(request: EditRequest, excerpts: Sequence[range | None], count
             pack, request = edit.pack, edit.request
             if not previews:
                 print_sounds(edit)
-            if not previews and excerpt is not None and _chooses_places(edit):
+            if not previews and excerpt is not None and _placement_needs_whole_shot(edit):
                 print_warning(
                     "only a few seconds were read, so the edit may put the effect at another place; "
                     "--exact reads the whole video"
@@ -67,20 +67,19 @@ def _edit_excerpts(request: EditRequest, excerpts: Sequence[range | None], count
     return previews
 
 
-def _chooses_places(edit: FileEdit) -> bool:
-    """Return whether the position of an effect depends on the whole shot."""
+def _placement_needs_whole_shot(edit: FileEdit) -> bool:
     pairs = zip(edit.passes, edit.request.each, strict=True)
     return any(sound_pass.cues.layouts and not x.mask.has_region for sound_pass, x in pairs)
 
 
 def _choose_frames(edit: FileEdit, count: int) -> list[int]:
-    """Choose frames with a mask: several spread evenly, or the one in which the sound's loudest moment is best seen."""
+    """Choose frames with a mask: several spread evenly, or the one that best shows the effect of the loudest moment."""
     first_pass = edit.passes[0]
     cues = first_pass.cues
     masked = [i for i, box in enumerate(first_pass.region.bounds) if box is not None]
     if count > 1:
         return [masked[i] for i in spread_indices(len(masked), count)]
-    # Where the user has deleted an onset, the sound is loud and nothing is seen.
+    # Where the user has deleted an onset, the sound is loud but the effect does not show.
     level = edit.track.strength * (least_strength(first_pass.driver) + _WEIGHT_WITHOUT_ONSET)
     loudest = max(masked, key=lambda i: float(level[i]))
     follows_onsets = any(effect.strikes for effect in cues.effects.values())

@@ -1,6 +1,6 @@
 """Show the progress of edits and batches, and stop them on Ctrl-C. A terminal gets bars, and a log gets a line now and then.
 
-An edit that samples counts its steps. A drawn edit takes no steps, and counts its frames.
+Progress is measured in denoising steps for a sampled edit, and in frames for a drawn edit.
 """
 
 import signal
@@ -33,7 +33,7 @@ CONSOLE = Console(soft_wrap=True, highlight=False)
 _SECONDS_BETWEEN_LINES = 5.0
 _SECONDS_BETWEEN_PREVIEWS = 0.5
 _TRUSTED_SHARE = 0.4
-"""Share of an edit from which its measured pace alone gives the time that is left."""
+"""Until this fraction of the work is done, the time left blends the forecast with the measured pace."""
 _READING = "reading the video, the masks, the sound and the models"
 
 
@@ -73,7 +73,7 @@ class EditProgress(_Bars):
     """One bar for the mattes, the steps and the frames of an edit, and one for baselines that fit a model to each window.
 
     Args:
-        expected_seconds: the forecast of the edit's time, or 0. It counts until the edit's own pace shows.
+        expected_seconds: the forecast of the edit's time, or 0. It is used until the actual pace has been measured.
     """
 
     def __init__(self, expected_seconds: float = 0.0) -> None:
@@ -89,7 +89,7 @@ class EditProgress(_Bars):
         self._fit_seconds = 0.0
         self._began = self._last_event_time = time.perf_counter()
         self._pace_origin: tuple[float, float] | None = None
-        """Seconds and share of the work at the first step or frame, whose own time includes the preparation."""
+        """Elapsed seconds and fraction done at the first step or frame. The pace is measured from there, to exclude setup."""
 
     def show(self, event: EditEvent) -> None:
         if isinstance(event, MasksReady):
@@ -147,7 +147,7 @@ class EditProgress(_Bars):
         self._update(f"step {event.step}/{event.total}", event.done, left, prints=is_due)
 
     def _seconds_left(self, done: float) -> float | None:
-        """Extrapolate the pace of this run, apart from fits, from a share of the work. Return None at the first call."""
+        """Extrapolate the time left, without fitting, from the fraction that is done. Return None at the first call."""
         seconds = self._elapsed - self._fit_seconds
         first_seconds, first_done = self._pace_origin = self._pace_origin or (seconds, done)
         if done <= first_done:
@@ -155,7 +155,7 @@ class EditProgress(_Bars):
         return (seconds - first_seconds) / (done - first_done) * (1 - done)
 
     def _update(self, detail: str, done: float, left: float | None, *, prints: bool) -> None:
-        """Show a share of the work and the seconds that are left, which move from the forecast to the measured ones."""
+        """Show the fraction done and the time left, which shifts gradually from the forecast to the measured value."""
         if self._expected_seconds and done < _TRUSTED_SHARE:
             at_least = self._expected_seconds * (1 - done) / 2
             expected = max(self._expected_seconds - self._elapsed, at_least)
@@ -250,7 +250,7 @@ class PreviewFile:
 def preparation_status() -> Iterator[Callable[[MaskMade], None]]:
     """Show a status while inputs are read, and yield a function that updates the number of masks."""
     last_line_time = time.monotonic()
-    pace_origin: tuple[float, int] | None = None  # cached mattes, which come before, take no time
+    pace_origin: tuple[float, int] | None = None  # excludes the cached mattes, which come first
 
     def show(event: MaskMade) -> None:
         nonlocal last_line_time, pace_origin
@@ -272,7 +272,7 @@ def preparation_status() -> Iterator[Callable[[MaskMade], None]]:
 
 
 def interruptible[Event](work: Generator[Event]) -> Generator[Event]:
-    """Pass on the events of some work. The first Ctrl-C stops it after its next event, and the second one at once."""
+    """Yield the events of ``work``. The first Ctrl-C stops it after its next event, and a second one stops it at once."""
     is_interrupted = False
 
     def handle_interrupt(*_: object) -> None:

@@ -21,7 +21,7 @@ _REMEDIES = {
     "--ellipse": "paint several places into one --mask",
     "--polygon": "paint several places into one --mask",
 }
-"""Options that people may give twice to get both, and the way to do that."""
+"""Options that people may repeat in the hope of getting both values, and what to do instead."""
 _REPEATABLE = {"object", "mask", "part", "keep", "add"}
 _LONG_NAMES = {"s": "sound", "m": "mask", "o": "output"}
 _PER_SOUND = {field.name for field in (*fields(MaskOptions), *fields(RecipeOptions))}
@@ -37,7 +37,7 @@ def refuse_repeated(arguments: Sequence[str]) -> None:
 
 
 def override_warnings(arguments: Sequence[str]) -> Iterator[Message]:
-    """Name each option that loses a value to another one."""
+    """Yield a warning for each repeated option, which names the value used and the values ignored."""
     for option, (used, *lost) in _find_repeated(arguments):
         yield Message(
             "{option} is given twice; {used} is used, and not {lost}",
@@ -46,8 +46,8 @@ def override_warnings(arguments: Sequence[str]) -> Iterator[Message]:
 
 
 def _find_repeated(arguments: Sequence[str]) -> Iterator[tuple[str, list[str]]]:
-    """Yield each option that has several values for one sound or for the whole video, with the value that counts first."""
-    # A later sound has priority, then --set over a flag, then the later word.
+    """Yield each option that has several values for one sound or for the whole video, with the winning value first."""
+    # A later sound has priority, then --set over a flag, then the later argument.
     values_by_priority: dict[tuple[int, str], dict[tuple[int, bool, int], str]] = defaultdict(dict)
     sound = 0
     words = [*takewhile("--".__ne__, arguments), ""]

@@ -1,4 +1,4 @@
-"""Tell the user what each sound of a prepared edit is heard as, and what will be shown for it.
+"""Tell the user how each sound of a prepared edit is classified, and what will be shown for it.
 
 A *pass* is the part of an edit that follows one sound. A *passage* is a stretch of the recording with one kind of sound.
 """
@@ -50,7 +50,7 @@ def _describe_passages(sound_pass: Pass, sampling_pass: Pass | None) -> list[str
     """Say for each passage whether it is drawn, sampled or unchanged.
 
     Args:
-        sampling_pass: a second pass of the same sound, which takes the passages that no effect draws.
+        sampling_pass: a second pass of the same sound, which samples the passages that no effect draws.
     """
     lines = []
     for passage, (begin, end) in as_shown(sound_pass.track, sound_pass.driver):
@@ -62,7 +62,7 @@ def _describe_passages(sound_pass: Pass, sampling_pass: Pass | None) -> list[str
         elif not passage.weight or (sound_pass.drawing and not is_drawn(passage.effect)):
             way = "unchanged"
         elif passage.effect in sound_pass.unsampled and passage.effect != "rain":
-            way = "drawn"  # rain counts as sampled, because its puddles are
+            way = "drawn"  # rain is reported as sampled, because its puddles are sampled
         span, doubt = f"{begin:.1f} to {end:.1f} s", "" if passage.is_clear else "?"
         lines.append(f"{span:>16}  {name + doubt:<18} {way}")
     return lines
@@ -73,7 +73,7 @@ def _name_way(sound_pass: Pass) -> str:
 
 
 def describe_sound(sound_pass: Pass, *, with_end: bool = True) -> str:
-    """Describe the detected sound, what the user says it is, and when it ends if that is early."""
+    """Describe how a sound is classified, any override by the user, and when the sound ends if that is before the video."""
     track = sound_pass.track
     has_sound = track.sound is not None or sound_pass.is_driven
     until = sound_pass.heard_until if with_end else None
@@ -105,7 +105,7 @@ def _describe_subject(sound_pass: Pass) -> str:
 
 
 def _describe_region(sound_pass: Pass) -> str:
-    """Name the region that was chosen for the user, unless the effect stands at one point and spreads from there."""
+    """Name the automatically chosen region, unless the effect spreads from a single point."""
     if (region := sound_pass.region.chosen) == WORLD:
         return "; all but the subject becomes its world"
     has_point = sound_pass.has_place and not sound_pass.has_region

@@ -21,10 +21,10 @@ QUICKER_CHOICES = Message(
 def print_way(
     *requests: EditRequest, width: int = LABEL_WIDTH, fallback: Message | None = None
 ) -> None:
-    """Print the way of each sound and the models: one line for each request that differs in them.
+    """Print the way of each sound and the models: one line for each distinct combination among the requests.
 
     Args:
-        fallback: why the machine cannot run the paper's method, for the end of the first line.
+        fallback: why this machine cannot run the paper's method. It is appended to the first line.
     """
     for number, line in enumerate(dict.fromkeys(map(_describe_ways, requests))):
         print_line("way", f"{line}; {shown(fallback)}" if fallback and not number else line, width)
@@ -50,7 +50,7 @@ def _describe_way(recipe: Recipe, models: str) -> str:
 
 
 def print_mattes(request: EditRequest, *, covers_ground: bool = False) -> None:
-    """Print which mattes are used, and how to get fine ones if the edit would take them."""
+    """Print which mattes are used, and how to get fine ones if the edit would benefit from them."""
     line = request.recipe.mattes
     if needs_fine(request, covers_ground=covers_ground) and not has_large_parser():
         line += "; for truer floors and figures, run: soundini weights fetch recommended"
@@ -63,7 +63,7 @@ def is_slow(request: EditRequest) -> bool:
 
 
 def print_wait(guesses: Sequence[float]) -> None:
-    """Print how long some slow edits will take together, from the seconds of each. A guess of 0 means unknown."""
+    """Print the total expected time of slow edits, given the estimated seconds of each. An estimate of 0 means unknown."""
     wait = "it may be long with these models or methods, and the first steps will tell"
     if seconds := sum(guesses):
         wait = f"{'roughly' if all(guesses) else 'more than'} {format_span(seconds)} without a GPU"

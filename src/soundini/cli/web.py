@@ -69,7 +69,7 @@ class Web:
         prior = starting_fields(prior=self.prior)["prior"]
         limits = OWN_MACHINE if credentials is None else Limits()
         models = self.models or EMBEDDED
-        # The limit on visitors must admit the server's own presets.
+        # The size limit for visitors must be large enough for the server's own presets.
         presets = preset_for(models, preset_of(models)), preset_for(SMALL_PACK, PIPELINE, prior)
         size = max(limits.region_size, *(preset.region.size for preset in presets))
         limits = override(limits.replace(region_size=size), self.set)

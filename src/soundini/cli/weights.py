@@ -79,7 +79,7 @@ class Import:
 
 
 def _import_path(path: Path, failures: Failures) -> None:
-    """Copy a file that needs no conversion, which works without torch, or else convert it."""
+    """Import a file or a folder. A file that needs no conversion is only copied, which works without torch."""
     from soundini.models.checkpoints.copying import copy_published
 
     with failures.reported(path):

@@ -31,7 +31,7 @@ def plan_sampling(
 
     Args:
         track: the class of sound in each frame.
-        write_cues: returns the loudness and the timing of each frame, with the onsets that trigger some effects.
+        write_cues: returns the loudness and the timing of each frame, given the effects whose onsets it should detect.
         placements: where the edit goes in each shot.
         driver: the sound that sets the loudness and the onsets.
 

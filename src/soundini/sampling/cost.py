@@ -1,7 +1,7 @@
 """Estimate the time and memory of sampling, and choose settings that fit into the memory.
 
-A time is the measured speed of this machine, times the *step costs* of ``pipeline/stages.py``. Their unit is one pixel that
-passes CLIP forwards and backwards. ``editing/cost.py`` estimates an edit by this, and ``soundini doctor`` a typical clip.
+A time is the *step costs* of ``pipeline/stages.py`` multiplied by the measured seconds per unit. The unit is one pixel's
+forward and backward pass through CLIP. ``editing/cost.py`` and ``soundini doctor`` use these estimates.
 """
 
 import math
@@ -39,57 +39,57 @@ TIMED_SIDE = 96
 _TIMED_FRAMES = 4
 _TIMED_VIEWS = 8
 _TIMED_STEPS = 2
-"""The first step also warms up caches. The second one counts."""
+"""Only the last step is timed. The first one warms up caches."""
 _GUIDED_STEP_FACTOR = 1.35
-"""Time of a guided step, in steps without guidance."""
+"""Time of a guided step, relative to an unguided one."""
 _TYPICAL_FRAME_RATE = 24
-# What it takes to prepare and to composite any frame, sampled or not, for each pixel of its crop.
+# Memory and time per crop pixel to prepare and composite a frame, whether or not it is sampled.
 _BYTES_PER_CROP_PIXEL = 300
 _COST_PER_CROP_PIXEL = 0.4
 
 
 def forecast(pack: ModelPack, recipe: Recipe, frames: int) -> tuple[ComputeConfig, float]:
-    """Return the settings with which a pack computes on this machine, and the seconds that it takes for some square frames."""
+    """Return the compute settings that fit this machine, and the estimated seconds to sample ``frames`` square frames."""
     side = _round_up(recipe.region.size, pack.denoiser.stride)
     config = PipelineConfig.from_recipe(recipe)
-    taken = footprint(pack, config, (side, side)).with_gradient_at(config.exact_gradient)
+    usage = footprint(pack, config, (side, side)).with_gradient_at(config.exact_gradient)
     free = FREE_FRACTION * free_bytes(pack.device)
-    chosen = first_that_fits(recipe, lambda way: taken.need(way.window.frames, way.compute), free)
+    chosen = first_that_fits(recipe, lambda way: usage.need(way.window.frames, way.compute), free)
     if pack.samples_materials:  # one material serves all frames, and CLIP takes most of its time
         pixels = config.views.views * config.views.side_for(pack.joint) ** 2
         cost = recipe.sampling.steps * recipe.window.frames * pixels
         return chosen.compute, _GUIDED_STEP_FACTOR * _time_clip(pack) * cost
     if pack.is_slim:
-        return chosen.compute, _time_clip(pack) * frames * _cost_of_sea(pack, recipe, side)
+        return chosen.compute, _time_clip(pack) * frames * _typical_frame_cost(pack, recipe, side)
     seconds, timed_side = time_network(pack.denoiser)
-    each = seconds * _GUIDED_STEP_FACTOR * (side / timed_side) ** 2 * recipe.sampling.steps
+    per_frame = seconds * _GUIDED_STEP_FACTOR * (side / timed_side) ** 2 * recipe.sampling.steps
     sampled = frames / stride_at(recipe.window, _TYPICAL_FRAME_RATE)
-    return chosen.compute, sampled * (each + _time_coding(pack.denoiser, (side, side)))
+    return chosen.compute, sampled * (per_frame + _time_autoencoder(pack.denoiser, (side, side)))
 
 
-def _cost_of_sea(pack: ModelPack, recipe: Recipe, side: int) -> float:
-    """Return the step costs of a sea, which is a typical edit, for one frame of the video."""
+def _typical_frame_cost(pack: ModelPack, recipe: Recipe, side: int) -> float:
+    """Return the step costs per video frame of a typical edit, a sea."""
     tuning, window, prior = TUNINGS["water"], recipe.window, pack.denoiser
     coarse = round_side(recipe.sampling.coarse or side, prior.stride)
     config = PipelineConfig.from_recipe(recipe)
     stages = plan_stages(prior, config, (coarse, coarse), (side, side), tuning)
     stride = stride_at(window, _TYPICAL_FRAME_RATE)
     guided = round(window.frames / tuning.guided_stride(stride / _TYPICAL_FRAME_RATE))
-    of_window = sum(stage.step_costs(window.frames, guided, pack).sum() for stage in stages)
-    return float(of_window) / (stride * max(1, window.frames - 1)) + _COST_PER_CROP_PIXEL * side**2
+    total = sum(stage.step_costs(window.frames, guided, pack).sum() for stage in stages)
+    return float(total) / (stride * max(1, window.frames - 1)) + _COST_PER_CROP_PIXEL * side**2
 
 
 def first_that_fits(recipe: Recipe, need: Callable[[Recipe], float], budget: float) -> Recipe:
-    """Return the fastest of :func:`ways_to_compute` whose need of bytes is within the budget, or else the leanest."""
+    """Return the first recipe of :func:`ways_to_compute` that needs at most ``budget`` bytes, or else the last one."""
     ways = list(ways_to_compute(recipe))
     return next((way for way in ways if need(way) <= budget), ways[-1])
 
 
 def ways_to_compute(recipe: Recipe) -> Iterator[Recipe]:
-    """Yield the recipe with values for its ``auto`` settings of ``compute``, from the fastest way to the leanest.
+    """Yield the recipe with each choice for its ``auto`` compute settings, from the fastest to the one with least memory.
 
-    All frames pass the network at once; then they pass in chunks, or activations are computed twice; then both. With a limit
-    in ``compute.memory``, windows become shorter after that.
+    The order is: all frames in one batch; gradient checkpointing, or smaller batches; then both. With a limit in
+    ``compute.memory``, shorter windows follow.
     """
     compute = recipe.compute
     frames = recipe.window.frames
@@ -113,25 +113,25 @@ def ways_to_compute(recipe: Recipe) -> Iterator[Recipe]:
 
 
 def step_bytes(sampler: Sampler) -> Callable[[Recipe], tuple[int, int]]:
-    """Return a function that counts, for some settings, the bytes of a step and the full-size frames that its window holds."""
+    """Return a function that maps a recipe to the bytes of a step and the number of full-size frames that a window buffers."""
     largest = max(sampler.plan, key=lambda each: math.prod(each.window.size))
     size = largest.window.size
-    taken = _footprint_of(sampler, size).with_gradient_at(sampler.gradient_share(largest))
+    usage = _cached_footprint(sampler, size).with_gradient_at(sampler.gradient_share(largest))
 
     def need(recipe: Recipe) -> tuple[int, int]:
-        together = min(recipe.window.frames, len(sampler.cues))
-        step = taken.need(sampler.guided_of(together, largest.window.start), recipe.compute)
-        held = min((together - 1) * sampler.stride + 1, len(sampler.cues))
+        sampled = min(recipe.window.frames, len(sampler.cues))
+        step = usage.need(sampler.guided_of(sampled, largest.window.start), recipe.compute)
+        held = min((sampled - 1) * sampler.stride + 1, len(sampler.cues))
         if recipe.samples_frames:
-            unguided = taken.working * min(recipe.compute.frames_at_once or together, together)
+            unguided = usage.working * min(recipe.compute.frames_at_once or sampled, sampled)
             step = max(step, unguided, _BYTES_PER_CROP_PIXEL * held * math.prod(size))
         return step, held
 
     return need
 
 
-def _footprint_of(sampler: Sampler, size: tuple[int, int]) -> Footprint:
-    """Count the bytes of a step, or read them from the store. Counting runs CLIP, which stored samples do not need."""
+def _cached_footprint(sampler: Sampler, size: tuple[int, int]) -> Footprint:
+    """Measure the bytes of a step, and cache the result on disk. Measuring runs CLIP, which a cached edit need not load."""
     pack, recipe = sampler.pack, sampler.recipe
     config = PipelineConfig.from_recipe(recipe)
     count = partial(footprint, pack, config, size, recompute=recipe.compute.recomputes)
@@ -146,7 +146,7 @@ def time_sampling(sampler: Sampler, read: Callable[[range], Sequence[Frame]]) ->
     """Estimate the seconds of a sampler's whole plan from a few timed steps.
 
     Args:
-        read: decodes some of the frames.
+        read: decodes a range of frames.
     """
     if not (entries := [each for each in sampler.plan if each.rows]):
         return 0.0
@@ -160,25 +160,25 @@ def time_sampling(sampler: Sampler, read: Callable[[range], Sequence[Frame]]) ->
         pixels = sum(len(each.window) * math.prod(each.window.size) for each in entries)
         cost += _COST_PER_CROP_PIXEL * pixels
     fitting = fit_step * setting(recipe, method.fit_steps) if method.fit_steps else 0
-    coding = _time_coding(pack.denoiser, entries[0].window.size)
+    coding = _time_autoencoder(pack.denoiser, entries[0].window.size)
     return unit * cost + sum(fitting + coding * each.pictures for each in entries)
 
 
 def _time_steps(
     sampler: Sampler, entry: PlanEntry, read: Callable[[range], Sequence[Frame]]
 ) -> tuple[float, float]:
-    """Run a few frames of an entry. Return the seconds of one unit of step costs, and of a step of a baseline's fit."""
+    """Time a few frames of an entry. Return the seconds per unit of step costs, and per fitting step of a baseline."""
     window = entry.window
     keyframes = window.sampled[: min(_TIMED_FRAMES, len(entry.rows))]
     rows = range(window.start, window.start + keyframes[-1] + 1)
-    few = sampler.select(list(rows))
+    excerpt = sampler.select(list(rows))
     fit_steps = method_of(sampler.recipe).fit_steps
     steps = max(_TIMED_STEPS, sampler.recipe.sampling.steps)
-    shorter = f"{fit_steps}={_TIMED_STEPS}" if fit_steps else f"sampling.steps={steps}"
-    # With a seed of its own, the store has no result that would save the steps.
+    step_setting = f"{fit_steps}={_TIMED_STEPS}" if fit_steps else f"sampling.steps={steps}"
+    # An unusual seed ensures that no cached sample lets the steps be skipped.
     quick = replace(
-        few.at_strength(np.ones_like(few.cues.strength)),
-        recipe=override(sampler.recipe, [shorter, f"seed={2**62}"]),
+        excerpt.at_strength(np.ones_like(excerpt.cues.strength)),
+        recipe=override(sampler.recipe, [step_setting, f"seed={2**62}"]),
         windows=[Window(0, 0, len(rows), window.box, window.size, keyframes)],
     )
     events = quick.run(iter(read(rows)), Progress(None, quick.steps))
@@ -198,28 +198,28 @@ def _time_clip(pack: ModelPack) -> float:
     side = min(TIMED_SIDE, pack.joint.image_size)
     views = torch.zeros(_TIMED_VIEWS, 3, side, side, device=pack.device)
     forward = _time_fastest(lambda: pack.image_encoder.embed_images(views), runs=2)
-    # A step runs both ways, but its larger batches are more efficient than this one.
+    # A step also runs the backward pass, but its larger batches are more efficient than this one.
     seconds = 1.8 * forward / views[:, 0].numel()
     return seconds / BFLOAT16_COST if pack.rounds_guidance else seconds
 
 
 @torch.no_grad()
 def time_network(prior: Prior) -> tuple[float, int]:
-    """Return the seconds in which a prior denoises one square image without guidance, and the side of that image."""
+    """Return the seconds per unguided pass of one square image through a prior, and the side of that image."""
     side = _round_up(TIMED_SIDE, prior.stride)
     x = prior.encode(torch.zeros(_TIMED_FRAMES, 3, side, side, device=prior.device))
     return _time_fastest(lambda: prior.output(x, 500), runs=3) / _TIMED_FRAMES, side
 
 
-def _time_coding(prior: Prior, size: tuple[int, int]) -> float:
-    """Return the seconds that a prior of latents needs to encode and decode a frame of a given size, from a smaller one."""
+def _time_autoencoder(prior: Prior, size: tuple[int, int]) -> float:
+    """Return the seconds that a latent prior needs to encode and decode a frame, extrapolated from a smaller one."""
     if not prior.is_latent:
         return 0.0
     side = prior.stride * max(1, min(size) // 2 // prior.stride)
     frame = torch.zeros(1, 3, side, side, device=prior.device)
 
     def code() -> torch.Tensor:
-        prior.encode(frame)  # the start is encoded beside the source
+        prior.encode(frame)  # both the start image and the source are encoded
         return prior.decode(prior.encode(frame))
 
     return _time_fastest(code, runs=1) * math.prod(size) / side**2

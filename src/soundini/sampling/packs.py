@@ -1,4 +1,4 @@
-"""Load the *pack* of an edit, which is the set of its networks, and put a program's own prior or encoder into it."""
+"""Load a *pack*, the set of networks for an edit, and let a Python caller substitute its own prior or encoder."""
 
 from dataclasses import replace
 from pathlib import Path
@@ -41,7 +41,7 @@ def load_pack(
         dtype: arithmetic of the denoiser: None for float32, otherwise the type for autocast. On a GPU, the weights of the
             paper's packs are stored in this type.
         flow: ``auto``, ``dis`` or ``raft``.
-        sound_encoder: the sound encoder of a pack of the paper; ``auto`` for the first that was imported.
+        sound_encoder: the sound encoder of one of the paper's packs; ``auto`` for the first that is installed.
 
     Raises:
         ModelError: the pack is missing or damaged, or has no such sound encoder.
@@ -57,7 +57,7 @@ def load_pack(
 
 
 def with_prior_object(pack: ModelPack, prior: object) -> ModelPack:
-    """Put a program's own prior into a pack, or raise a :class:`ModelError` if it is none."""
+    """Return a pack with the caller's own prior. Raise a :class:`ModelError` if the object is not a ``Prior``."""
     if not isinstance(prior, Prior):
         raise ModelError("the prior must be a name, a folder, or of a subclass of soundini.Prior")
     prior = prior.to(pack.device).eval()
@@ -65,10 +65,10 @@ def with_prior_object(pack: ModelPack, prior: object) -> ModelPack:
 
 
 def encoders_around(encoder: object, device: torch.device) -> Encoders:
-    """Return the encoders of ``paper-small`` with a program's own joint space in place of CLIP, which is then not needed.
+    """Return the encoders of ``paper-small`` with the caller's own image and sound encoder in place of CLIP.
 
     Raises:
-        ModelError: it lacks what sampling needs.
+        ModelError: the encoder does not implement ``JointSpace``.
     """
     joint = _checked_joint(encoder, device)
     listening = {"own_listener": embedded_ear(), "is_described": True}
@@ -76,7 +76,7 @@ def encoders_around(encoder: object, device: torch.device) -> Encoders:
 
 
 def with_encoder_object(pack: ModelPack, encoder: object) -> ModelPack:
-    """Put a program's own joint space into a pack, or raise a :class:`ModelError` if it lacks what sampling needs."""
+    """Return a pack with the caller's own encoder. Raise a :class:`ModelError` if it does not implement ``JointSpace``."""
     return replace(
         pack,
         joint=_checked_joint(encoder, pack.device),

@@ -1,4 +1,4 @@
-"""The trial runs of ``soundini doctor``: sample one image and let CLIP name it, or time two steps of the pipeline."""
+"""The trial runs of ``soundini doctor``: sample one image and let CLIP classify it, or time two steps of the pipeline."""
 
 import time
 from collections.abc import Generator
@@ -45,13 +45,12 @@ class Trial:
 
 
 def try_prior(pack: ModelPack, recipe: Recipe) -> Generator[StepDone, None, Trial]:
-    """Sample a whole image as an edit samples a frame. If the prior reads text, the losses favour none of the phrases."""
+    """Sample a whole image as an edit samples a frame. A text-conditioned prior is guided only by its prompt."""
     prior, space = pack.denoiser, pack.text_space
     texts = space.embed_text([f"a photo of {text}" for text in (WANTED, *OTHERS)]).to(pack.device)
     target = pack.looks.targets(texts[:1].cpu())
-    if (
-        prior.reads_text
-    ):  # the prompt alone must make the fire, or CLIP would only recognise its own guidance
+    # The prompt alone must make the fire, or CLIP would only recognise its own guidance.
+    if prior.reads_text:
         steps = round(recipe.sampling.steps / recipe.sampling.start)
         recipe = recipe.replace(sampling__start=1.0, sampling__steps=steps)
         target = torch.nn.functional.normalize(texts.mean(0, keepdim=True))
@@ -61,9 +60,9 @@ def try_prior(pack: ModelPack, recipe: Recipe) -> Generator[StepDone, None, Tria
     track = hear_audio(pack, config, *hiss, "fire")
     timeline = replace(make_timeline(pack, config, track, target), prompts=np.array([WANTED]))
     side = round_side(recipe.region.size, prior.stride)
-    first = round_side(recipe.sampling.coarse or side, prior.stride)
+    coarse = round_side(recipe.sampling.coarse or side, prior.stride)
     start = Start.plain(timeline, (side, side))
-    stages = plan_stages(prior, config, (first, first), start.size, TUNINGS["other"])
+    stages = plan_stages(prior, config, (coarse, coarse), start.size, TUNINGS["other"])
     loop = Loop(SoundiniPipeline(pack), BatchedPrior(prior, 1), stages, start, None, recipe.seed)
     frame, picture = start.frames, np.empty(0)
     for step in check_steps(loop.run()):
@@ -72,12 +71,12 @@ def try_prior(pack: ModelPack, recipe: Recipe) -> Generator[StepDone, None, Tria
         losses = {name: float(loss) for name, loss in step.diagnostics.items()}
         yield StepDone(0, step.index + 1, step.total, losses, picture)
     with torch.no_grad():
-        seen = space.embed_images(resized(frame, (space.image_size, space.image_size)))
-    return Trial(picture, (WANTED, *OTHERS)[int((texts @ seen[0]).argmax())])
+        embedding = space.embed_images(resized(frame, (space.image_size, space.image_size)))
+    return Trial(picture, (WANTED, *OTHERS)[int((texts @ embedding[0]).argmax())])
 
 
 def try_loop(pack: ModelPack) -> tuple[float, list[torch.Tensor]]:
-    """Return the seconds of the second of two steps of the pipeline, and its two small frames.
+    """Run two steps of the pipeline on two small frames. Return the seconds of the second step, and the frames.
 
     For a pack that samples only textures, its network is timed instead.
     """
@@ -89,7 +88,7 @@ def try_loop(pack: ModelPack) -> tuple[float, list[torch.Tensor]]:
     rng = np.random.default_rng(0)
     video = [rng.integers(256, size=(TIMED_SIDE, TIMED_SIDE, 3), dtype=np.uint8)] * 2
     given = video, rng.normal(0, 0.1, 16_000), np.tri(TIMED_SIDE)
-    ends: list[float] = []  # each step waits for the device, to see that its result is finite
+    ends: list[float] = []  # each step syncs with the device in its check for NaN
     result = pipe(
         *given,
         sample_rate=16_000,

@@ -1,6 +1,6 @@
 """Run the three baselines of the paper on a window: Blended Diffusion, Neural Layered Atlases and VQGAN+CLIP.
 
-Each has its algorithm in a file of its own. This one connects it to the start, the targets and the losses of the paper's loop.
+Each algorithm has its own file. This file gives them the start images, the targets and the losses of the paper's loop.
 """
 
 from collections.abc import Iterator
@@ -52,7 +52,7 @@ def _sample_candidates(loop: Loop, recipe: Recipe, _: object) -> Iterator[Sampli
 
     @torch.no_grad()
     def score(frames: Tensor) -> Tensor:
-        """Compute the cosine between each frame's region and its sound."""
+        """Compute the cosine similarity between the embeddings of each frame's region and of its sound."""
         mask = resized(binary(loop.start.matte), (frames.shape[2], frames.shape[3]))
         plain = joint.image_size, AugmentConfig(views=1), torch.Generator()
         (views,) = affine_views(frames * mask, mask_region(mask), *plain)
@@ -64,11 +64,11 @@ def _sample_candidates(loop: Loop, recipe: Recipe, _: object) -> Iterator[Sampli
 def _edit_atlases(loop: Loop, recipe: Recipe, _: object) -> Iterator[SamplingStep | FitStep]:
     """Edit one window as Text2LIVE edits a clip: fit atlases to it, edit one still image of them, and map that back.
 
-    Nothing is more coherent, since all frames share one edit. But only the scene can move: a fire is painted on, and the same
-    flames follow the scene. Every window has its own atlases, and their edits differ (``window.frames`` makes windows longer).
+    The result is fully coherent, since all frames share one edit. But only the scene moves: flames are painted on, and stay
+    frozen. Every window has its own atlases, so the edit changes between windows (``window.frames`` makes them longer).
 
-    The fit always runs on the CPU, so that it is the same to the bit. A window of one frame needs none, nor does one that
-    the edit does not cover yet.
+    The fit always runs on the CPU, so that it is bit-exact. It is skipped for a window with a single frame, or with an
+    empty matte.
     """
     start, device = loop.start, loop.pipe.device
     if len(start.source) == 1 or not start.matte.any():
@@ -92,7 +92,7 @@ def _edit_atlases(loop: Loop, recipe: Recipe, _: object) -> Iterator[SamplingSte
 
 
 def _as_one_frame(timeline: Timeline) -> Timeline:
-    """Return one frame with the mean target. Without its number, it gets the same noise in every window."""
+    """Return a one-frame timeline with the mean target. Its frame number is 0, so every window gets the same noise."""
     target = F.normalize(timeline.targets.mean(0, keepdim=True))
     return replace(timeline.select([0]), frames=np.zeros(1, int), targets=target)
 
@@ -101,8 +101,8 @@ def vqgan_folder(pack: ModelPack, weights: str = "auto") -> Path:
     """Return the folder of the VQGAN for a pack.
 
     Args:
-        weights: ``embedded``, the name of an official VQGAN, or ``auto``. ``auto`` is the pack's own VQGAN. For packs of the
-            paper it is an imported official one, preferably that with 16384 codes. The last resort is the embedded one.
+        weights: ``embedded``, the name of an official VQGAN, or ``auto``. ``auto`` tries the pack's own VQGAN; then, for the
+            paper's packs, an imported official one, preferably with 16384 codes; and falls back to the embedded one.
     """
     if weights in OFFICIAL:
         return ready_weights(weights).parent
@@ -163,4 +163,4 @@ METHODS = {
         weights=lambda pack, recipe: vqgan_weights(pack, recipe.vqgan.weights),
     ),
 }
-"""By the names that ``Recipe.method`` takes."""
+"""The baselines, keyed by the values of ``Recipe.method``."""

@@ -10,9 +10,9 @@ from soundini.sampling.methods.method import SOUNDINI, Method
 
 
 def applied(recipe: Recipe, pack: ModelPack) -> Recipe:
-    """Return a recipe with the changes that its method makes.
+    """Return a recipe with the overrides that its sampling method requires.
 
-    A program's own prior of latents also gets gentler guidance, in each setting that still has the value of the preset.
+    A latent prior passed in from Python also gets gentler guidance, in each setting that is still at the preset's value.
     """
     if pack.denoiser.is_latent and pack.advice is None:
         changed = differing(recipe, load_preset(recipe.preset))

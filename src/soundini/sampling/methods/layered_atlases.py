@@ -53,7 +53,7 @@ class ClipPoints:
         self._mask = mask.reshape(-1, 1)
 
         def by_direction(forward: Tensor, backward: Tensor) -> Tensor:
-            """Stack values towards the next and the previous frame."""
+            """Stack the per-pixel values for the next and the previous frame, ``[2, T H W, C]``, padded with 0 at the ends."""
             outside = torch.zeros_like(forward[:1])
             stacked = torch.stack([torch.cat([forward, outside]), torch.cat([outside, backward])])
             return stacked.movedim(2, -1).reshape(2, -1, stacked.shape[2]).float().cpu()
@@ -63,8 +63,8 @@ class ClipPoints:
 
     def grid(self, frame: int) -> Tensor:
         """Return the positions of a frame's pixels, ``[H W, 3]``."""
-        numbers = torch.arange(self.height * self.width) + frame * self.height * self.width
-        return self._points(numbers)
+        indices = torch.arange(self.height * self.width) + frame * self.height * self.width
+        return self._points(indices)
 
     def draw(self, count: int, generator: torch.Generator) -> PointBatch:
         """Draw random pixels, uniformly and with replacement."""
@@ -123,7 +123,7 @@ def _perceptron(
     return nn.Sequential(*layers[:-1])
 
 
-class _Field(nn.Module):
+class _CoordinateNetwork(nn.Module):
     """A network that maps points of the clip, ``[N, 3]``, to values ``[N, outputs]``, which are 0 at first.
 
     Coordinates are extended by ``sin(2^k pi p)`` and ``cos(2^k pi p)`` for k from 0 (NeRF, arXiv 2003.08934, eq. 4).
@@ -176,9 +176,9 @@ class LayeredAtlases(nn.Module):
     def __init__(self, seed: int) -> None:
         super().__init__()
         generator = torch.Generator().manual_seed(seed)
-        self.foreground_mapping = _Field(2, 2, generator)
-        self.background_mapping = _Field(1, 2, generator)
-        self.alpha = _Field(5, 1, generator)
+        self.foreground_mapping = _CoordinateNetwork(2, 2, generator)
+        self.background_mapping = _CoordinateNetwork(1, 2, generator)
+        self.alpha = _CoordinateNetwork(5, 1, generator)
         self.foreground = Atlas(generator)
         self.background = Atlas(generator)
 
@@ -205,7 +205,7 @@ _WEIGHTS = {
     "sparsity": 0.02,
 }
 _MASK_GUIDED_SHARE = 0.3
-"""Share of the steps, from the first, in which the mask defines the foreground."""
+"""Initial fraction of the steps during which the mask supervises the foreground's alpha."""
 _LEARNING_RATE = 5e-3
 _WARM_UP_STEPS = 20
 _FINAL_RATE = 0.05
@@ -305,10 +305,10 @@ def sparsity(alpha: Tensor, foreground: Tensor) -> Tensor:
 
 
 _MIN_OPACITY = 0.1
-"""Opacity at a masked pixel from which a layer belongs to the region there."""
+"""Minimum opacity for a layer to be treated as part of the edited region at a masked pixel."""
 
 _OPAQUE_CHANGE = 0.25
-"""Change, in units of [-1, 1], from which an edit hides the original completely."""
+"""Minimum colour change, on the scale [-1, 1], for an edit to hide the original completely."""
 
 
 @dataclass(frozen=True)
@@ -364,7 +364,7 @@ class Crop:
         return (positions - positions.new_tensor(self.centre)) / self.pixel + middle
 
     def numbers(self, positions: Tensor) -> tuple[Tensor, Tensor]:
-        """Return the pixel numbers of positions on the grid, and a mask of these."""
+        """Return the flat pixel indices of the positions that lie inside the crop, and a mask of those positions."""
         height, width = self.size
         column, row = self.pixels(positions).round().long().unbind(-1)
         inside = (column >= 0) & (column < width) & (row >= 0) & (row < height)
@@ -401,15 +401,15 @@ def draw_still(
     window = 2 * radius + 1
     positions = crop.positions()
     size = (1, 3, *crop.size)
-    seen, coverage = [], []
+    opacities, coverage = [], []
     for at, weight in layout.layers():
-        numbers, inside = crop.numbers(at)
-        count = torch.bincount(numbers, weight[inside], minlength=len(positions))
-        seen.append(F.avg_pool2d(count.view(1, *crop.size), window, 1, radius))
+        indices, inside = crop.numbers(at)
+        count = torch.bincount(indices, weight[inside], minlength=len(positions))
+        opacities.append(F.avg_pool2d(count.view(1, *crop.size), window, 1, radius))
         masked = torch.where(weight >= _MIN_OPACITY, mask[:, 0], 0.0)[inside]
-        largest = torch.zeros(len(positions)).scatter_reduce(0, numbers, masked, "amax")
+        largest = torch.zeros(len(positions)).scatter_reduce(0, indices, masked, "amax")
         coverage.append(F.max_pool2d(largest.view(1, *crop.size), window, 1, radius))
-    front, back = seen
+    front, back = opacities
     weight = front / (front + back).clamp(min=1e-6)
     foreground = layers.foreground(positions).T.reshape(size)
     background = layers.background(positions).T.reshape(size)

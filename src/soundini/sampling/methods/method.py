@@ -59,9 +59,9 @@ class Method:
     Args:
         edit: yields the steps, from a stored state if the method ``resumes``. The last step's ``x`` holds the edited frames.
         settings: changes a recipe to suit the method.
-        costs: returns the cost of each of its steps, from those of one run of the loop.
-        images: returns the number of images that are sampled for so many frames.
-        fit_steps: the name of the setting that counts the steps of a fit before sampling; empty without a fit.
+        costs: returns the cost of each of its steps, given the step costs of one run of the denoising loop.
+        images: returns the number of images that it samples for a given number of frames.
+        fit_steps: the name of the setting that holds the number of fitting steps before sampling; empty without a fit.
         weights: returns weight files in addition to the pack's, by name.
     """
 

@@ -36,23 +36,23 @@ def optimise_codes(
     decoded image is pasted into the source inside the mask.
 
     Args:
-        loss_of: returns the loss of the frame in a row.
-        seeds: of each frame's random views.
+        loss_of: returns the loss function of a frame, given its index.
+        seeds: the seed of each frame's random augmentations.
 
     Yields:
-        ``iterations`` steps, each after as many evaluations as there are frames. The last ``x`` has the edited frames.
+        ``iterations`` progress steps, one per ``len(source)`` Adam updates. The last ``x`` holds the edited frames.
     """
     edited, z, quantize = source.clone(), None, vqgan.quantize
-    (height, width), cell = source.shape[2:], vqgan.config.factor
+    (height, width), scale = source.shape[2:], vqgan.config.factor
     autocast = partial(torch.autocast, source.device.type, dtype, enabled=dtype is not None)
 
     def start(row: int, previous: Tensor | None) -> Tensor:
-        padded = F.pad(source[row, None], (0, -width % cell, 0, -height % cell), mode="replicate")
+        padded = F.pad(source[row, None], (0, -width % scale, 0, -height % scale), mode="replicate")
         with autocast():
             z = vqgan.encode(padded)
         if previous is not None:  # the region starts from the result of the frame before
-            cells = F.adaptive_max_pool2d(mask[row, None], z.shape[2:])
-            z = quantize.confine(z.lerp(previous, cells))
+            latent_mask = F.adaptive_max_pool2d(mask[row, None], z.shape[2:])
+            z = quantize.confine(z.lerp(previous, latent_mask))
         return z.clone().requires_grad_()
 
     def render(row: int, z: Tensor) -> Tensor:

@@ -1,1 +1,1 @@
-"""Sample the *picture* of a sound, such as a sea or a fire, into a video of any length. Each way to show one has a renderer."""
+"""Sample what a sound shows, such as a sea or a fire, into a video of any length. Each way to show it has a renderer."""

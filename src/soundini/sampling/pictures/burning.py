@@ -1,6 +1,6 @@
 """Set an object on fire. Its flames are sampled in a plume that rises from its matte and trails behind its motion.
 
-This builds on ``fires.py``, which explains *sites* and *sprites*. Positions and sizes are in frame heights unless noted.
+A *site* is where flames stand in the scene, and a *sprite* is their tracked image. Lengths are in frame heights unless noted.
 """
 
 from collections.abc import Mapping
@@ -26,25 +26,25 @@ from soundini.scene.figures import lowest_row, pieces
 from soundini.sound.track.dynamics import FULL_FROM
 
 AFTERBURN_SECONDS = 0.6
-"""Time in which flames die down where the matte of their object was last seen."""
+"""Time that flames take to die down after the matte of their object is lost."""
 _SITE_SCALE = 2.7
-"""Sides of an object's site, in halves of the sides that its moments give. Limbs reach beyond those."""
+"""Size of an object's site, relative to its half-extent as estimated from image moments. The margin is for limbs."""
 _MIN_FLAME_HEIGHT = 0.1
 _MAX_FLAME_HEIGHT = 0.45
 _MAX_LEAN = 0.8
-"""Distance by which the flames of the fastest object trail, for each unit that they rise."""
+"""Maximum sideways drift of the flames of a moving object, per unit of height."""
 _CROP_FEATHER = 0.1
-"""Share of the way from the edge of their crop to its middle in which flames fade in."""
+"""Width of the fade at the edges of the flames' crop, as a fraction of its half-size."""
 _VISIBLE_GREEN = (0.02, 0.28)
-"""Levels of green between which flames appear beside the object. Dull red ones would outline it."""
+"""Flames beside the object fade in across this range of the green channel. Dull red flames would outline the object."""
 _SINGEING = 0.2
-"""Share of its light that a burning object loses."""
+"""Fraction by which a burning object is darkened."""
 _FACE_SPARED = 0.9
-"""Share of the flames that is left off a face."""
+"""Fraction by which flames are reduced over a face."""
 _MAX_FACE_AREA = 0.15
-"""As a share of the object."""
+"""Maximum area of a plausible face, as a fraction of the object."""
 _ROOT_DEPTH = 0.22
-"""How far flames reach down into the upper edge of the object, in its shorter sides."""
+"""How far flames reach down into the upper edge of the object, as a fraction of its shorter side."""
 
 
 @dataclass
@@ -52,7 +52,7 @@ class _BurningObject:
     """Sizes and draws the sprite of an object's flames, as an :class:`Element`.
 
     Attributes:
-        velocities: of the object, by the number of each frame.
+        velocities: the object's velocity, by frame number.
         last_seen: the last frame with a matte.
         lost: for the number of each frame without a matte, the last frame before it that had one.
     """
@@ -87,7 +87,7 @@ class _BurningObject:
         return Spot(spot.row + 0.1 * rise, spot.column + lean * rise / 2, spot.height + rise, width)
 
     def plume(self, at: CuedFrame, crop: Crop, size_factor: float) -> np.ndarray:
-        """Return a field in a crop that is 1 on the object, and falls to 0 at the tips of its flames."""
+        """Return a map of the crop that is 1 on the object, and falls to 0 at the tips of its flames."""
         height, width = crop.image.shape[2:]
         extent, lean = self.extent(at, crop.sprite), self.lean(at)
         loudness = 0.3 + 0.35 * (at.level + at.held)
@@ -116,15 +116,15 @@ class _BurningObject:
         light, opacity = layer[..., 1], sprite.opacity * min(1, at.held / FULL_FROM)
         # At a lower amount, only the brightest tongues stay.
         if at.amount < 1 and len(flames := light[light > _VISIBLE_GREEN[0]]):
-            least = float(np.quantile(flames, 1 - at.amount**2))
-            layer *= smoothstep(light, least - _VISIBLE_GREEN[1] / 2, least)[..., None]
+            threshold = float(np.quantile(flames, 1 - at.amount**2))
+            layer *= smoothstep(light, threshold - _VISIBLE_GREEN[1] / 2, threshold)[..., None]
         if (pose := self.follower(frame.seen, frame.source, frame.mask, is_clear=False)) is None:
             return layer * (opacity * smoothstep(light, *_VISIBLE_GREEN))[..., None]
-        matte = matte * (1 - _dilate_outlying(matte, 0.02))  # those are too small to show through
+        matte = matte * (1 - _dilate_outlying(matte, 0.02))  # these are too small to show
         face = at.stage.inside(pose.square.paste(pose.face, frame.mask.shape)).clip(0, 1)
         dim, bright = np.quantile(light[matte >= 0.5 * matte.max()], (0.2, 0.85)).tolist()
         tongues = (0.15 + 0.75 * smoothstep(light, dim, bright + 0.01)) * (1 - _FACE_SPARED * face)
-        # Sunlit fur passes for a face too, but is larger than one.
+        # Sunlit fur is also detected as a face, but covers a larger area.
         is_face = min(1, (_MAX_FACE_AREA * matte.sum() / ((face * matte).sum() + 1)) ** 2)
         body = matte * (1 - _roots(at, sprite, light) * (1 - is_face * face))
         layer *= lerp(smoothstep(light, *_VISIBLE_GREEN), tongues, body)[..., None]
@@ -141,7 +141,7 @@ def _faded_out(image: np.ndarray) -> np.ndarray:
 
 
 def _bounding_corners(matte: np.ndarray) -> np.ndarray:
-    """Return the upper left and the lower right corner of an object by its moments, as shares of the height and the width."""
+    """Estimate an object's upper left and lower right corners from its moments, as fractions of the frame's size."""
     thing = Thing(matte)
     return (thing.centre + np.outer((-0.5, 0.5), thing.reach) * _SITE_SCALE) / matte.shape
 

@@ -1,7 +1,7 @@
-"""Give an object a *coat*: cover it with the picture of a sound, such as coins or water, and keep its shading and its face.
+"""Give an object a *coat*: cover it with a sampled texture, such as coins or water, and keep its shading and its face.
 
-The coat is sampled in a square crop that follows the object. Its *pose* holds that square, its face, a rounded form for the
-shading, and texture coordinates that move with its skin.
+The coat is sampled in a square crop that follows the object. The object's *pose* in a frame holds that square, a face mask, the
+normals of an inflated 3D shape for shading, and texture coordinates that move with its surface.
 """
 
 from collections.abc import Callable, Sequence
@@ -26,13 +26,13 @@ from soundini.sampling.pipeline.start import Start
 from soundini.scene.stock import exposure_of
 
 _SWATCH_SIDE = 1.05
-"""Side of a tile of the texture, in sizes of the object."""
+"""Side of a texture tile, relative to the object's size."""
 _SHADING_EXPONENT = 0.4
-"""On the object's own brightness."""
+"""Exponent on the object's original brightness, which shades the coat."""
 _TOP_LIGHT = 0.35
 """Weight of light from above on the object's rounded form."""
 _FACE_SPARED = 0.85
-"""Share of the pattern that is left off a face. The face takes only the colour."""
+"""Fraction by which the pattern is reduced over a face. The face takes only the mean colour."""
 
 
 @dataclass
@@ -41,7 +41,7 @@ class _CoatCompositor(SequenceCompositor):
     poses: dict[int, Pose | None] = field(default_factory=dict)
 
     def pose_of(self, frame: Frame, row: int) -> Pose | None:
-        """Return the object's pose, or None if it is not seen. The follower must get each frame once, in order."""
+        """Return the object's pose, or None if it is not visible. The follower must get each frame once, in order."""
         if row not in self.poses:
             self.poses[row] = self.follower(frame.seen, frame.source, frame.mask, is_clear=False)
         return self.poses[row]
@@ -105,7 +105,7 @@ class CoatWindow(PipelineWindow):
         return self._map_poses(lambda i, pose: pose.square.cut(images[i], self._size[0]), channels)
 
     def _map_poses(self, make: Callable[[int, Pose], np.ndarray], channels: int) -> Tensor:
-        """Make an image for each frame from its index and its pose. It is black where the object is not seen."""
+        """Make an image for each frame from its index and its pose. It is black where the object is not visible."""
         assert isinstance(self.compositor, _CoatCompositor)
         crops = np.zeros((len(self.task.frames), *self._size, channels), np.float32)
         for i, frame in enumerate(self.task.frames):

@@ -25,13 +25,13 @@ from soundini.sampling.pipeline.start import Start
 _START_LIGHT = (0.7, 0.1)
 """Brightness that the start image gains at its top and at its bottom, so that rays come from above."""
 _HAZE_OPACITY = (0.68, 0.3)
-"""At the top and at the bottom of the frame."""
+"""Opacity of the water at the top and at the bottom of the frame."""
 _HAZE_BEFORE_FIGURES = 0.12
-"""Share of that opacity."""
+"""Factor on the water's opacity in front of people and animals."""
 _FIGURE_LIGHT_RGB = np.array([0.45, 0.2, 0.1], np.float32)
-"""Light that figures gain. The drawn tint takes it again, so faces keep some of their colour."""
+"""Warm light added to figures. It offsets the blue tint that is drawn later, so faces keep some of their colour."""
 _CLEARING_BLUR = 0.05
-"""Of the clear water around a figure, in frame heights."""
+"""Blur radius of the clear zone around a figure, in frame heights."""
 _CAUSTICS_RGB = np.array([0.07, 0.14, 0.15], np.float32)
 _CAUSTICS_FREQUENCY = 0.5
 

@@ -34,17 +34,17 @@ from soundini.sampling.pipeline.timeline import per_frame
 from soundini.sound.hearing.looks import LOOKS
 
 _OPAQUE_HEIGHTS = (0.03, 0.13)
-"""Shares of its crop's height, from the bottom, between which the cloud of an explosion becomes opaque."""
+"""An explosion's cloud fades in across this range of heights, as fractions of its crop from the bottom."""
 _DEPTH_LEEWAY = 0.2
-"""The compositor's leeway at a site that the user has not chosen. Without it, somebody who jumps vanishes behind the fire."""
+"""Frame heights by which feet may lie above an automatically placed fire and stay in front of it, as in a jump."""
 _DAY_SMOKE_BLACK = 0.09
 _DAY_SMOKE_CONTRAST = 0.55
 _THINNING_PER_SECOND = 0.33
-"""The heat by which the soft edge of smoke moves inwards."""
+"""Rate at which the soft edge of smoke moves inwards, in units of the heat map."""
 _EXTINCTION_SHARE = 0.3
-"""Share of a cloud's fade-out in which its fire goes out."""
+"""Fraction of an explosion's fade-out during which its fire turns to soot."""
 _SOOT_BRIGHTNESS = 0.45
-"""Relative to the fire that the soot replaces."""
+"""Brightness of soot, relative to the fire that it replaces."""
 _WORLD_CROP_SHAPES = {"fire": Box(0, 0, 16, 9), "explosion": Box(0, 0, 11, 10)}
 _WORLD_BACKGROUND = -0.85
 """The dark grey on which the flames of a burning world are sampled."""
@@ -100,7 +100,7 @@ class FireWindow(PipelineWindow):
         return self.fill_with_heat(*crops[0].image.shape[2:])
 
     def fill_with_heat(self, height: int, width: int) -> Tensor:
-        """Draw the rough outline of flames that nearly fill a crop, ``[T, 1, height, width]``."""
+        """Return the heat map (1 in the core, 0 outside) of flames that nearly fill a crop, ``[T, 1, height, width]``."""
         sound = replace(self.timeline.sound, peak=FILLED**2 * self.timeline.sound.peak)
         timeline = replace(self.timeline, sound=sound, levels=FILLED**2 * self.timeline.levels)
         regions = F.pad(torch.ones(len(self.timeline.frames), 1, height, width), (1, 1, 1, 1))

@@ -36,17 +36,17 @@ from soundini.sound.hearing.table import MOTIONS, Look
 from soundini.sound.track.dynamics import Dynamics
 
 _WORLD_SCALE = 1.7
-"""Factor on ``region.size`` for the part of a world's scenery that one frame shows."""
+"""Resolution of the part of a world's scenery that one frame shows, relative to ``region.size``."""
 _DEFOCUSED_SCALE = 0.9
-"""The same behind a portrait."""
+"""Like ``_WORLD_SCALE``, for the blurred scenery behind a portrait."""
 _MAX_SCALE = 1.35
-"""Limit of the factor for the whole scenery, which a pan makes wide."""
+"""Maximum resolution of the whole scenery, relative to ``region.size``. A camera pan makes the scenery wide."""
 _SWATCH_SIDE = 0.8
-"""Side of a texture's tile in the sky or on a wall, in shorter sides of the frame."""
+"""Side of a texture's tile in the sky or on a wall, relative to the frame's shorter side."""
 
 
 class Surroundings:
-    """The scenery and the floor of the place that a sampler shows in some row."""
+    """The scenery and the floor of the place that a sampler shows at the frame index ``row``."""
 
     def __init__(self, sampler: SceneSampler, row: int) -> None:
         self.look, self.staging = sampler.dynamics.look[row], sampler.staging_of(row)
@@ -66,7 +66,7 @@ class Surroundings:
 
     @cached_property
     def drawing(self) -> Scenery:
-        """The scenery before sampling. Each shot gets another."""
+        """The scenery before sampling. Each shot gets a different one."""
         placement, vantage = self.placement, self.placement.vantage(self.staging)
         seed = stable_seed(placement.recipe.seed, int(placement.shot.marks[0]))
         return Scenery.drawn(self.look, vantage, self.size, seed, is_sky=self._is_sky)
@@ -79,7 +79,7 @@ class Surroundings:
 
 @cache
 def _floor_of(material: str) -> Floor:
-    """Load a ready material. Dark land shows too little to be worth a sample of its own."""
+    """Load a shipped material as the floor. Dark land shows too little detail to be worth sampling."""
     return Floor(load_material(material).texture.colours().transpose(1, 2, 0).copy())
 
 
@@ -91,7 +91,7 @@ class SceneryRenderer(DraftRenderer):
         return Surroundings(self.sampler, self.window.start)
 
     def make_start(self) -> Start:
-        """Leave the time and the loudness out, so that all sequences of a shot find the same stored sample."""
+        """Make a start that is independent of time and loudness, so that one cached sample serves the whole shot."""
         pack, phrase = self.pack, PHRASES[self._surroundings.land]
         look = Look((phrase,), (), MOTIONS["still"], treatment="soft", colour=(0.5, 0.5, 0.5))
         target = as_targets(pack, embed_phrases(pack.text_space, [phrase])[None], [look])
@@ -107,7 +107,7 @@ class SceneryRenderer(DraftRenderer):
 
 
 def _steady_sound(look: Look) -> Dynamics:
-    """Return one frame of a second in which a look is shown in full, and nothing happens."""
+    """Return the dynamics of a single one-second frame at full level, without onsets."""
     zero, one = np.zeros(1), np.ones(1)
     levels = {"level": one, "held": one, "peak": one, "smoke": zero, "is_hit": zero > 0, "age": one}
     return Dynamics(
@@ -120,7 +120,7 @@ def plane_in_crop(
 ) -> np.ndarray:
     """Return the homography from the pixels of a place's sampled image to its plane, in tiles of its texture.
 
-    An image of the ground reaches from the horizon down, wherever that is. Any other stands still, and the compositor moves it.
+    An image of the ground spans from the horizon to the bottom of the frame. Any other is static, and the compositor moves it.
     """
     vantage, number = placement.vantage(staging), placement.frames.index(frame)
     top = vantage.horizons[number] * (staging.part == "ground")
@@ -133,7 +133,7 @@ def plane_in_crop(
 def flows_of_planes(
     planes: Sequence[np.ndarray], size: tuple[int, int], device: torch.device
 ) -> FlowPairs:
-    """Return the flow of a plane through some crops, given its homography in each."""
+    """Return the optical flow of a plane between consecutive crops, given its homography in each."""
     points = np.dstack([*np.indices(size, np.float32)[::-1]])
     flows = torch.zeros(2, len(planes) - 1, 2, *size)
     for i, pair in enumerate(pairwise(planes)):

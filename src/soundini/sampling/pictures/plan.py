@@ -1,7 +1,7 @@
 """Decide what each frame of a sampled edit shows, and by which kind of renderer. The result is a sampler.
 
-A *track* gives each frame a class of sound, whose *look* describes the picture to show, such as a sea. The *driver* is the sound
-that sets the loudness and the onsets. If a soundtrack calls for several pictures, each gets a *stem* and a sampler of its own.
+A *track* gives each frame a class of sound, whose *look* describes what to show, such as a sea. The *driver* is the sound that
+sets the loudness and the onsets. Each thing that a soundtrack shows in turn, such as a meadow and then a sea, is one *stem*.
 """
 
 from collections.abc import Callable, Sequence
@@ -60,11 +60,11 @@ def plan_pipeline(
     terms: tuple[UserTerm, ...],
 ) -> PipelineSampler:
     """Plan the sampler of a whole soundtrack. See :func:`~soundini.sampling.choice.plan_sampling` for the arguments."""
-    # For an encoder that reads no words, they have already chosen the class of the track.
+    # Without a text encoder, the user's words have already been used to choose the track's class.
     words, cues = recipe.guidance.words if pack.reads_texts else "", write_cues(())
     config = PipelineConfig.for_file(applied(recipe, pack), pack)
-    shown = _drop_treatments(choose_looks(track, pack, words), recipe, terms)
-    # A frame shows the class of the frame in ``heard``, which is an earlier one during a pause.
+    shown = _limit_treatments(choose_looks(track, pack, words), recipe, terms)
+    # ``heard[i]`` is the frame whose class frame i shows: i itself, or an earlier frame during a pause.
     heard = np.arange(len(cues)) if recipe.region.fill is False else last_heard(cues.strength)
     if effects := striking_effects(shown[heard]):
         cues = write_cues(effects)
@@ -105,7 +105,7 @@ def plan_stem(
 ) -> PipelineSampler:
     """Plan the sampler of one stem, given the sampler that would show the whole soundtrack."""
     assert isinstance(whole, PipelineSampler)
-    shown = _drop_treatments(choose_looks(track, whole.pack, ""), whole.recipe, whole.terms)
+    shown = _limit_treatments(choose_looks(track, whole.pack, ""), whole.recipe, whole.terms)
     dynamics = follow_stem(stem, whole, shown, driver)
     kinds, overlaid = _choose_kinds(dynamics, placements, whole.cues)
     by_size = [*map(fades_by_size, kinds, dynamics.look, strict=True)]
@@ -125,7 +125,7 @@ def plan_stem(
 def _choose_kinds(
     dynamics: Dynamics, placements: Placements, cues: Cues
 ) -> tuple[list[Kind], np.ndarray]:
-    """Return the kind of entry of each frame, and whether its region is overlaid."""
+    """Return the kind of plan entry for each frame, and whether the shapes in its region must stay visible."""
     shots = [*map(placements.of_frame, cues.frames.tolist())]
     overlaid = [each.is_a(_is_overlaid) for each in shots]
     return [*map(_choose_kind, dynamics.look, shots, overlaid, strict=True)], np.array(overlaid)
@@ -163,8 +163,8 @@ def _choose_kind(look: Look, placement: Placement, overlaid: bool) -> Kind:
     return "frame" if keeps_shapes or stands(look) else "surface"
 
 
-def _drop_treatments(shown: ShownLooks, recipe: Recipe, terms: Sequence[UserTerm]) -> ShownLooks:
-    """Give the plain treatment ``other`` to the looks whose own needs aids that are off, or a drawing that is not allowed."""
+def _limit_treatments(shown: ShownLooks, recipe: Recipe, terms: Sequence[UserTerm]) -> ShownLooks:
+    """Fall back to the generic treatment ``other`` for looks that need disabled aids, or drawing where it is not allowed."""
     unused = [] if recipe.sampling.aids else ["still", "soft", "drawn", "underwater"]
     unused += ["drawn"] if recipe.region.fill is False or terms else []
     looks = {
@@ -183,7 +183,7 @@ def _fade_out_where_drawn(dynamics: Dynamics) -> Dynamics:
 
 
 def _unmixed_rows(dynamics: Dynamics, tunings: np.ndarray) -> np.ndarray:
-    """Return for each frame the nearest one whose embedding holds nothing of a sound with another tuning or texture."""
+    """Return for each frame the nearest frame whose embedding is not mixed with a neighbouring, different kind of sound."""
     times, rows = dynamics.times, dynamics.heard.copy()
     shown = zip(tunings, dynamics.look, strict=True)
     for run in runs_of(look.phrases[0] if name == "still" else name for name, look in shown):

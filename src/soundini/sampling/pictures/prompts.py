@@ -16,7 +16,7 @@ _SUBJECTS = {"person": "a person", "animal": "an animal", "vehicle": "a vehicle"
 
 
 def with_prompts(timeline: Timeline, words: str, placement: Placement, kind: Kind) -> Timeline:
-    """Give each frame the user's words, or else complete the phrase of its sound by what the region holds."""
+    """Set each frame's prompt to the user's words, or else to its sound's phrase, adapted to the content of the region."""
     if words:
         return replace(timeline, prompts=np.full(len(timeline.prompts), words))
     template = _choose_template(timeline.sound.look[0], placement, kind)
@@ -25,7 +25,7 @@ def with_prompts(timeline: Timeline, words: str, placement: Placement, kind: Kin
 
 
 def _choose_template(look: Look, placement: Placement, kind: Kind) -> str:
-    """Return a template that keeps a prior from painting over a subject, or a landscape into the sky."""
+    """Return a prompt template that keeps the prior from erasing a subject, or from painting a landscape into the sky."""
     if is_sky(look):
         return "{}, sky only"
     # All other kinds are sampled without the figures, and must not get copies of them.
@@ -35,5 +35,5 @@ def _choose_template(look: Look, placement: Placement, kind: Kind) -> str:
     weights = shrink(mask, (parts.shape[2], parts.shape[1]))
     shares = (parts * weights).sum((1, 2)) / (weights.sum() + 1e-6)
     subject = max(_SUBJECTS, key=lambda name: shares[PARTS.index(name)])
-    least = 0.15 if stands(look) else 0.5
-    return _SUBJECTS[subject] + " amid {}" if shares[PARTS.index(subject)] > least else "{}"
+    min_share = 0.15 if stands(look) else 0.5
+    return _SUBJECTS[subject] + " amid {}" if shares[PARTS.index(subject)] > min_share else "{}"

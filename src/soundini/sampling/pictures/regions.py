@@ -1,7 +1,7 @@
 """Render windows that are sampled in a fixed crop around the edited region.
 
-:class:`RegionWindow` pastes its result straight into the frames. :class:`SurfaceWindow` samples water or a sky without what
-stands in front, and a compositor lays that into the scene. The *staging* says how: on the ground, or as a place (``places.py``).
+:class:`RegionWindow` pastes its result straight into the frames. :class:`SurfaceWindow` samples water or a sky without the
+foreground. The *staging* says how that is composited: on the ground, or as a *place* that replaces the whole background.
 """
 
 import math
@@ -37,28 +37,28 @@ from soundini.sound.hearing.table import Look
 from soundini.sound.track.dynamics import FULL_FROM, LASTING
 
 _MARGIN = 0.03
-"""About how far a surface is sampled beyond its mask, as a share of the crop's longer side. Figures uncover that as they move."""
+"""Margin sampled beyond a surface's mask, as a fraction of the crop's longer side. Moving figures uncover it."""
 _WAVE_CONTRAST = (0.45, 1.1)
-"""Factors in quiet and in loud water. The compositor's reflections and haze take some contrast away."""
+"""Contrast factors for quiet and for loud water. The compositor's reflections and haze reduce the contrast again."""
 _RIPPLE_CONTRAST = (0.8, 1.15)
 _FAR_WAVE_CONTRAST = 0.35
-"""Further factor at the far edge of water, where large waves would look like hills."""
+"""Additional contrast factor at the far edge of water, where large waves would look like hills."""
 _RIPPLE_SHARPENING = 1.18
 _WATER_SATURATION = 0.8
 _HUE_CORRECTION = 0.6
-"""Share by which water returns to the hue of its start."""
+"""Fraction by which sampled water is pulled back to the hue of its start image."""
 _FOAM_HUE_CORRECTION = 0.75
 _FOAM_PATCH_SIZE = 0.03
-"""As a share of the crop's longer side. In foaming water, the hue of each such patch is corrected."""
+"""Size of the patches in which the hue of foaming water is corrected, as a fraction of the crop's longer side."""
 _TROUGH_DEPTH = 0.12
 """How much darker than its surroundings a trough in foaming water may be before it is lightened."""
 _TROUGH_LIGHTENING = 0.55
 _NEUTRAL_SKY_LEVEL = 0.8
 """Level of the sound at which a sky is as bright as it was sampled."""
 _WORLD_RISE_EXPONENT = 1.6
-"""On the share of a world that has risen. Half of one then ends below its horizon, and shows no strip of sky."""
+"""Exponent on the progress of a rising background. At half way it then ends below its horizon, with no strip of sky."""
 _FLASH_LEVEL = 0.6
-"""By how much of its level a storm is lighter during a bolt."""
+"""Reduction of a storm's level at the peak of a bolt, which brightens the scene."""
 
 
 @dataclass
@@ -135,7 +135,7 @@ class _SurfaceCompositor(SequenceCompositor):
         projection, cover = Projection.of(to_array(image), self.box), cover_of(at, self.look)
         if self.look.treatment in LASTING:  # a quiet sunrise is smaller, and no brighter
             cover, level = min(at.held / COVERED, 1), _NEUTRAL_SKY_LEVEL
-        if self.staging.is_world:  # half of a world would be a haze of the old scene
+        if self.staging.is_world:  # at partial opacity, the old scene would show as haze
             cover = min(at.held / FULL_FROM, 1)
         tiling = Tiling(
             projection, self.look, Flowing(), cover, level, foams=self.foams, flash=flash
@@ -151,7 +151,7 @@ class _SurfaceCompositor(SequenceCompositor):
         return lambda: show_partly(render(), at.shown)
 
     def _show_place(self, place: Place, tiling: Tiling) -> Frame:
-        """Let a world rise through the old scene, or descend with its sky. Behind a portrait, the old scene fades out."""
+        """Wipe a sharp background in from below, or from above if it is a sky. Cross-fade a blurred one behind a portrait."""
         shown = place.at.shown
         if not self.staging.is_world:
             return show_surface(place, replace(tiling, cover=tiling.cover * shown))
@@ -185,7 +185,7 @@ class SurfaceWindow(RegionWindow):
         start, motion = super().make_start()
         if placement.choose_facing(self.look) is not FLOOR or self.staging.part:
             return start, motion
-        # Dense flow sees a smooth road stand still, so its motion is taken from the placement.
+        # Dense flow finds no motion on a smooth road, so the road's motion is taken from the placement.
         flows, has_road = torch.stack([motion.flow_fwd, motion.flow_bwd]), False
         for i, number in enumerate(numbers[:-1]):
             if (road := placement.find_road_flows(number, self.box, size)) is not None:
@@ -193,11 +193,11 @@ class SurfaceWindow(RegionWindow):
         return start, FlowPairs.unoccluded(*flows) if has_road else motion
 
     def source_of(self, frame: Frame) -> np.ndarray:
-        """Leave out the edits of other sounds, so that a change of those does not change this one's samples."""
+        """Return the original footage, so that changing the edits of other sounds does not change these samples."""
         return frame.seen.picture
 
     def start_from(self, source: Tensor, mask: Tensor) -> Start:
-        """Start all of the surface, however quiet the sound, and without what stands on it."""
+        """Prepare the start images for the entire surface, regardless of loudness, with the objects on it removed."""
         sampler, staging, box = self.sampler, self.staging, self.shown_box
         if staging.mode == "surface" and not staging.part:
             mask = mask / mask.amax((2, 3), keepdim=True).clamp_min(1e-6)
@@ -254,7 +254,7 @@ class SurfaceWindow(RegionWindow):
         return frames.mean(1, keepdim=True).lerp(frames, _WATER_SATURATION)
 
     def _aim_bolts(self) -> dict[int, float]:
-        """Return where each bolt strikes, as a share of the crop's width. In a region of the user's, that is left to chance."""
+        """Return where each bolt strikes, as a share of the crop's width. In a user's own region, bolts are placed at random."""
         bolts, box = {}, self.box
         for i in np.flatnonzero(self.timeline.flashes).tolist():
             at = self.cue_frame(i)

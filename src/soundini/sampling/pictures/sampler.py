@@ -1,8 +1,8 @@
 """Plan the windows in which a video is sampled, and run the denoising loop on each.
 
-The video is split into *sequences*, each of which shows one continuous picture of a sound, such as a sea. A sequence may begin
-with *drafts*, single images that its frames are made from: a *swatch* is a flat texture, and a *scenery* is a panorama. A
-*tuning* holds the sampling settings of a picture, and a *row* is the index of a frame within the edited part.
+The video is split into *sequences*, each of which shows one continuous effect, such as a sea. A sequence may begin with
+*drafts*, single images that its frames are made from: a *swatch* is a flat texture, and a *scenery* is a panorama. A *tuning*
+holds the sampling settings of one kind of effect, and a *row* is the index of a frame within the edited part.
 """
 
 import math
@@ -64,18 +64,18 @@ from soundini.sound.track.dynamics import LASTING
 
 _MAX_CROP_ASPECT = 3.0
 _CROP_MASK_STRIDE = 12
-"""Frames between the masks by which a surface is cropped."""
-_CROP_MASK_LOSS = 0.02
-"""Share of each such mask that may lie above the crop, and below it."""
+"""Only the mask of every n-th frame is used to find the crop of a surface."""
+_CROP_MASK_TRIM = 0.02
+"""Fraction of a mask's area that the crop may cut off, both at the top and at the bottom."""
 _DEFOCUSED_SCALE = 0.78
 """Factor on the sides of a background that is shown out of focus."""
 _DEFOCUSED_SWATCH_SCALE = 0.55
 _DEFOCUSED_STRIDE_FACTOR = 1.5
-"""The blur hides what the flow gets wrong between keyframes."""
+"""Factor on the keyframe spacing of such a background. Its blur hides interpolation errors."""
 _CLASS_CHANGE_SECONDS = 1.0
-"""A window counts as near a change of class within this time."""
+"""Maximum time between a window and a change of the sound's class for the window to be treated as near it."""
 _MIN_CHANGE_FACTOR = 0.1
-"""On ``guidance.min_change`` near such a change."""
+"""Factor on ``guidance.min_change`` in such a window."""
 _RENDERERS: dict[Kind, type[SceneRenderer]] = {
     "scenery": SceneryRenderer,
     "swatch": SwatchRenderer,
@@ -97,16 +97,16 @@ class PipelineSampler(SceneSampler):
     def split(self) -> list[Window]:
         """Cut each sequence into windows, all with the same crop."""
         onsets = np.flatnonzero(self._timeline.is_onset).tolist()
-        # Flames that are only warped up to an explosion would leave the ground.
+        # Also sample the frame before an explosion. Flames that are only warped up to it would lift off the ground.
         onsets += [row - 1 for row in onsets if row in self._fire_rows]
         windows: list[Window] = []
         for sequence in self._sequences:
             box = self._crop_of(sequence)
             size = self._sampling_size(sequence.start, box)
             gaps = max(1, self.recipe.window.frames - 1)
-            most = 1 + math.ceil(gaps / self._tunings[sequence.start].stride_factor)
+            max_keyframes = 1 + math.ceil(gaps / self._tunings[sequence.start].stride_factor)
             rows = spread_keyframes(sequence.start, sequence.stop, onsets, self._strides)
-            for first, stop in split_frames(len(rows), most):
+            for first, stop in split_frames(len(rows), max_keyframes):
                 start, end = rows[first], rows[stop - 1] + 1
                 keyframes = tuple(row - start for row in rows[first:stop])
                 windows.append(Window(len(windows), start, end, box, size, keyframes))
@@ -135,7 +135,7 @@ class PipelineSampler(SceneSampler):
         return plan
 
     def select(self, frames: list[int]) -> Self:
-        """Give a previewed frame the swatch of its whole sequence, so that the full edit later finds that swatch stored."""
+        """Select frames for a preview. Each uses the swatch of its whole sequence, so the full edit finds that swatch cached."""
         firsts = {
             row: rows.start for rows in self._sequences for row in rows if self._has_swatch(row)
         }
@@ -146,7 +146,7 @@ class PipelineSampler(SceneSampler):
         kind, window = task.entry.kind, task.entry.window
         rows = list(range(window.start, window.stop))
         if kind == "swatch":
-            # Computing it together with other frames would change its last bits, and so its key in the store.
+            # Computing it together with other frames would change its rounding, and so its cache key.
             sound, numbers = self.dynamics[rows], self.cues.frames[rows]
             timeline = Timeline.of(sound, numbers, self.embeds[rows], self.pack, self.config)
         else:
@@ -165,7 +165,7 @@ class PipelineSampler(SceneSampler):
         return method_of(recipe).edit(self._loop_of(inputs), recipe, state)
 
     def cache_of(self, entry: PlanEntry, inputs: WindowInputs) -> StoredSample | None:
-        """Store a sample under a hash of what its loop is given, so that the two cannot disagree."""
+        """Return the cache entry of a sample. Its key is a hash of all inputs of the loop, so it cannot go stale."""
         if not self.is_storable or method_of(self.recipe) is not SOUNDINI:
             return None
         loop = self._loop_of(inputs)
@@ -179,11 +179,11 @@ class PipelineSampler(SceneSampler):
             return np.zeros(0)
         method, size, row = method_of(self.recipe), self.size_of(entry), entry.window.start
         frames = method.images(entry.pictures)
-        if (key := (size, frames, entry.kind, self._tunings[row])) not in self._known_costs:
+        if (key := (size, frames, entry.kind, self._tunings[row])) not in self._cost_cache:
             guided, stages = self.guided_of(frames, row), self._stages(size, entry)
             costs = [stage.step_costs(frames, guided, self.pack) for stage in stages]
-            self._known_costs[key] = method.costs(np.concatenate(costs), self.recipe)
-        return self._known_costs[key]
+            self._cost_cache[key] = method.costs(np.concatenate(costs), self.recipe)
+        return self._cost_cache[key]
 
     def guided_of(self, frames: int, row: int) -> int:
         if self.terms or not self.config.share_gradient:
@@ -206,9 +206,9 @@ class PipelineSampler(SceneSampler):
     def _loop_of(self, inputs: WindowInputs) -> Loop:
         assert isinstance(inputs, PipelineInputs)
         entry, timeline = inputs.entry, inputs.start.timeline
-        if not self.terms:  # those may read all of the timeline
+        if not self.terms:  # a user's loss terms may read any field of the timeline
             timeline, row = timeline.loop_inputs_only(), entry.window.start
-            if self._recurs(row) and not entry.is_draft:  # the noise depends on these numbers
+            if self._recurs(row) and not entry.is_draft:  # frame numbers seed the noise
                 first = next(rows.start for rows in self._sequences if row in rows)
                 timeline = replace(timeline, frames=timeline.frames - self.cues.frames[first])
         batch_size = self.recipe.compute.frames_at_once or len(inputs.source)
@@ -247,7 +247,7 @@ class PipelineSampler(SceneSampler):
         return 1.0
 
     def _settings_near_change(self, window: Window) -> dict[str, float]:
-        """Let L_DSG follow small steps of the target near a change of class. Elsewhere they are the encoder's jitter."""
+        """Lower the threshold of the directional loss L_DSG near a change of class. Elsewhere, small changes are jitter."""
         times, margin = self.dynamics.times, _CLASS_CHANGE_SECONDS
         ends = times[window.start] - margin, times[window.stop - 1] + margin
         near = self.dynamics.look[slice(*times.searchsorted(ends))]
@@ -299,7 +299,7 @@ class PipelineSampler(SceneSampler):
         return roi_box(self._bounds_of(rows), self.frame_size, pad=pad, aspect=_MAX_CROP_ASPECT)
 
     def _bounds_of(self, rows: range) -> Box:
-        """Return the box around the masks of some rows. A surface goes on beyond its crop, so stray specks do not count."""
+        """Return the box around the masks of some rows. For a surface, which is extended beyond its crop, ignore specks."""
         if self.entry_kinds[rows.start] == "depths":
             return Box(0, 0, *self.frame_size[::-1])
         whole = reduce(Box.union, filter(None, self.bounds[rows.start : rows.stop]))
@@ -309,7 +309,7 @@ class PipelineSampler(SceneSampler):
         ends = []
         for frame in set(self.cues.frames[[*rows[::_CROP_MASK_STRIDE], rows[-1]]].tolist()):
             area = masks[frame - first].mean(1).cumsum()  # from the top down
-            limits = _CROP_MASK_LOSS * area[-1], (1 - _CROP_MASK_LOSS) * area[-1]
+            limits = _CROP_MASK_TRIM * area[-1], (1 - _CROP_MASK_TRIM) * area[-1]
             ends += [*area.searchsorted(limits) / len(area)]
         top, bottom = (round(end * self.frame_size[0]) for end in (min(ends), max(ends)))
         return replace(whole, y=top, height=bottom + 1 - top)
@@ -323,7 +323,7 @@ class PipelineSampler(SceneSampler):
         return staging.mode == "place" and not staging.is_world
 
     def _recurs(self, row: int) -> bool:
-        """Return whether all sequences of a picture share their crop and their noise, so that it comes back as it was."""
+        """Return whether all sequences of an effect share their crop and noise, so that it looks the same when it returns."""
         return self.stem is not None and self.dynamics.look[row].treatment in LASTING
 
     def _is_shown(self, row: int) -> bool:
@@ -345,7 +345,7 @@ class PipelineSampler(SceneSampler):
 
     @cached_property
     def _sequences(self) -> list[range]:
-        """The runs of rows that show one continuous picture, or none. A cut, a silence or another kind of sound ends one."""
+        """The runs of rows that show one continuous effect, or none. A cut, a silence or another kind of sound ends a run."""
         shots = np.searchsorted(self.cues.shot_borders, range(len(self.cues)), "right")
 
         def identity(row: int) -> object:
@@ -372,7 +372,7 @@ class PipelineSampler(SceneSampler):
 
     @cached_property
     def _strides(self) -> np.ndarray:
-        """The most frames from one keyframe to the next, at each row."""
+        """The maximum distance between keyframes at each row, in frames."""
         factors = np.array([tuning.stride_factor for tuning in self._tunings])
         if self.stem is not None:
             factors *= 1 + needs_fewer_keyframes(self.stem, self.dynamics)
@@ -387,10 +387,10 @@ class PipelineSampler(SceneSampler):
         for rows in (each for each in self._sequences if each.start in self._fire_rows):
             for name, share in timeline.select([*rows]).cross_fade().shares.items():
                 timeline.shares[name][rows.start : rows.stop] = share
-        # A bolt fades until the next keyframe. In a pan, a second one would show beside it.
+        # Only the onset's keyframe gets a bolt, which fades out by interpolation. In a pan, a second bolt would show beside it.
         return timeline.with_lightning(self.pack, 0)
 
     @cached_property
-    def _known_costs(self) -> dict[object, np.ndarray]:
+    def _cost_cache(self) -> dict[object, np.ndarray]:
         """A cache for :meth:`step_costs`. Planning the stages of thousands of windows would be slow."""
         return {}

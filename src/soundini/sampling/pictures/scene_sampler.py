@@ -1,7 +1,7 @@
-"""What a sampler of frames knows about the sound and the scene at each *row*, which is a frame of the edited part.
+"""The per-frame sound and scene data of a sampler. A *row* is the index of a frame within the edited part.
 
-The renderers in ``pictures/`` and the package ``editing/`` read this. A *picture* is what is shown for a sound, such as a sea,
-and its *look* describes it. A *placement* says where the pictures of a shot go, and a *staging* how one of them is shown there.
+The renderers in ``pictures/`` and the package ``editing/`` read this data. A *look* describes the effect that is shown for a
+sound, such as a sea. A *placement* says where the effects of a shot go, and a *staging* how one of them is shown there.
 """
 
 from collections.abc import Sequence
@@ -32,11 +32,11 @@ class SceneSampler(Sampler):
     """The data of :class:`~soundini.sampling.pictures.sampler.PipelineSampler`, which adds the planning.
 
     Args:
-        entry_kinds: the kind of entry that shows each frame.
+        entry_kinds: the kind of plan entry, and so the renderer, of each frame.
         overlaid: whether each frame's region is the whole frame or mostly figures, whose shapes have to stay.
         dynamics: the look, the loudness and the onsets of each frame.
-        label: the class of sound that is shown most; empty if words say what to show.
-        stem: when its picture shows, if other samplers show other pictures of the same soundtrack.
+        label: the class of sound that is shown most; empty if a text prompt says what to show.
+        stem: when this sampler's effect is visible, if the soundtrack shows several in turn, each with its own sampler.
     """
 
     config: PipelineConfig
@@ -49,17 +49,17 @@ class SceneSampler(Sampler):
 
     @property
     def is_outlined(self) -> bool:
-        """Whether the region ends where something in the scene does. Otherwise guidance fades towards its rim."""
+        """Whether the region follows an outline in the scene or has a hard edge. Otherwise guidance fades towards its rim."""
         return self.placements.shots[0].spills or not self.recipe.region.feather
 
     @property
     def amount(self) -> float:
-        """The user's factor on the effect, up to 1. A larger one has already raised the levels of the sound."""
+        """``effect.amount``, capped at 1. Any excess has already been applied to the levels of the sound."""
         return min(self.recipe.effect.amount, 1)
 
     @cached_property
     def arrived(self) -> np.ndarray:
-        """How far the picture has faded or moved in, from 0 to 1 in each frame."""
+        """How far the effect has faded or moved in, from 0 to 1 in each frame."""
         return arrival(self.dynamics, self.recipe.sound, is_stem=self.stem is not None)
 
     def placement_of(self, row: int) -> Placement:
@@ -96,7 +96,7 @@ class SceneSampler(Sampler):
 
     @property
     def placement_effects(self) -> list[Effect]:
-        """The drawn effects from which it takes the positions and the onsets of fires, explosions and bolts."""
+        """The drawn effects that supply the positions and the onsets of the sampled fires, explosions and bolts."""
         is_placed = ~np.isin(self.entry_kinds, ("frame", "coat"))
         storms = {"thunderstorm"} & {*treatments_of(self.dynamics.look)[is_placed]}
         fires = {"fire", "explosion"} & {*self.entry_kinds}
@@ -109,7 +109,7 @@ class SceneSampler(Sampler):
 
     @property
     def shows_water(self) -> bool:
-        """Whether it shows water in which figures wade."""
+        """Whether the edit shows water in which figures wade."""
         shown = zip(self.entry_kinds, self.dynamics.look, strict=True)
         return any(kind not in ("frame", "coat") and floods(look) for kind, look in shown)
 
@@ -144,5 +144,5 @@ class SceneSampler(Sampler):
 
 
 def fades_by_size(kind: Kind, look: Look) -> bool:
-    """Return whether a picture comes and goes by growing and shrinking, as a fire does, instead of being wiped in."""
+    """Return whether an effect appears and disappears by growing and shrinking, as a fire does, instead of being wiped in."""
     return blazes(look) and kind not in ("burning", "surface")

@@ -1,7 +1,7 @@
 """Give one *stem* its own loudness, onsets and targets.
 
-A soundtrack with several kinds of sound is split into stems, one for each picture that it calls for, such as a sea and a fire.
-The *passages* of a stem are the times at which its sound is heard. A *lasting* picture, such as a meadow, ignores short pauses.
+A soundtrack has one stem for each thing that it shows in turn, such as a sea and then a fire. The *passages* of a stem are the
+times at which its sound is heard. A *lasting* effect, such as a meadow, ignores short pauses.
 """
 
 from dataclasses import replace
@@ -22,9 +22,9 @@ from soundini.sound.track.stems import Stem
 from soundini.sound.track.timeline import presence
 
 _OPENING_SECONDS = 0.5
-"""A lasting picture arrives with the highest level in this opening of a passage, instead of growing from the first chirp on."""
+"""A lasting effect starts at the peak level of these first seconds of a passage, instead of growing with the first chirp."""
 _MAX_NEIGHBOUR_WEIGHT = 0.4
-"""Largest weight of the neighbouring sound in a target during a change. It is below half, so that a dying fire stays a fire."""
+"""Maximum weight of the neighbouring sound in a target during a change. It is below half, so that a dying fire stays a fire."""
 
 
 def follow_stem(
@@ -48,7 +48,7 @@ def follow_stem(
 
 
 def _onset_ages(cues: Cues, has_onsets: np.ndarray, driver: AlignedSound) -> np.ndarray:
-    """Return the seconds since the last onset among some frames. A passage without an early onset gets one at its beginning."""
+    """Return the seconds since the last onset within ``has_onsets``. A run without an early onset gets one at its start."""
     times = cues.times
     is_onset = has_onsets & (np.diff(cues.ages, prepend=np.inf) < 0)
     onset_times = np.where(is_onset, times - cues.ages, times[0] - AGE_BEFORE_FIRST_ONSET)
@@ -60,16 +60,16 @@ def _onset_ages(cues: Cues, has_onsets: np.ndarray, driver: AlignedSound) -> np.
 
 
 def needs_fewer_keyframes(stem: Stem, dynamics: Dynamics) -> np.ndarray:
-    """Return the frames in which half as many keyframes are enough: in drifting smoke, and while a picture leaves quickly."""
+    """Return the frames in which half as many keyframes are enough: in drifting smoke, and while an effect fades out fast."""
     is_smoke = (treatments_of(dynamics.look) == "explosion") & (stem.presence < 1)
     return is_smoke | (np.diff(stem.presence, append=1) < -0.4 * dynamics.durations / QUICKEST)
 
 
 def stem_targets(stem: Stem, embeds: Tensor, treatments: np.ndarray) -> Tensor:
-    """Return the target of each frame, given those of the whole soundtrack.
+    """Return the target embedding of each frame for one stem, given those of the whole soundtrack.
 
-    A lasting picture has one for all its passages, so it returns as it was. The target of any other picture turns towards
-    the neighbouring sound while the picture comes and goes, so that L_DSG acts there.
+    A lasting effect has one target for all its passages, so it looks the same each time. Any other effect's target moves
+    towards the neighbouring sound during transitions, so that the directional loss L_DSG acts there.
     """
     rows = np.unique(stem.nearest)
     if treatments[0] in LASTING:

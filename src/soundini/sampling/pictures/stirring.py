@@ -1,8 +1,8 @@
-"""Animate a still picture of a sound: plants bend in the wind, stones jolt, and highlights pulse at an onset.
+"""Animate a static sampled texture: plants bend in the wind, stones jolt, and highlights pulse at an onset.
 
 This warps each sampled image before it is composited. The table of sounds chooses the motion, and the loudness drives it.
-Lengths are in sides of the *swatch*, the flat texture that is tiled over the surface. The *clock* counts seconds of motion, and
-runs faster while the sound is loud.
+The unit of length is the side of the *swatch*, the flat texture that is tiled over the surface. The *clock* is the animation
+time in seconds, which runs faster while the sound is loud.
 """
 
 import math
@@ -21,19 +21,19 @@ from soundini.sound.hearing.table import MOTIONS
 from soundini.sound.track.dynamics import Dynamics
 
 _WIND_STRENGTHS = {MOTIONS["sway"]: (0.24, 0.34), MOTIONS["gale"]: (0.24, 1.0)}
-"""In the softest and in the loudest moments. A meadow must not twitch at each chirp."""
+"""Wind strength of each motion, in the softest and in the loudest moments. A meadow must not twitch at each chirp."""
 _GUST_LENGTH = 1.4
 _FLUTTER_HZ = 1.1
-# These four hold in the strongest wind.
+# These four amplitudes apply in the strongest wind.
 _PLANT_SHEAR = 0.48
 _TIP_SHIFT = 0.008
 _FOLIAGE_SHIFT = 0.035
 _BENT_BRIGHTENING = 0.14
 _PULSE_BRIGHTENING = 0.45
 _PULSE_SECONDS = 0.16
-"""Time in which a pulse fades to a third."""
-_CELL_PIXELS = 3
-"""The motion is computed on a grid of such cells."""
+"""Time constant of a pulse's exponential decay."""
+_GRID_PIXELS = 3
+"""Spacing of the coarse grid on which the motion is computed."""
 _NOISE = noise_of(0)
 
 
@@ -47,8 +47,8 @@ def stir(
     """Bend, jolt or ripple the image ``[3, h, w]`` of one frame in place.
 
     Args:
-        plane: the homography from its pixels to sides of the swatch.
-        sound: its state in this frame.
+        plane: the homography from the image's pixels to swatch coordinates.
+        sound: the state of the sound in this frame.
         speed: the user's factor on all motion.
         plants: the upright plants from which the image was made, if any.
     """
@@ -57,24 +57,24 @@ def stir(
         return
     image = to_array(frame[None])
     height, width = image.shape[:2]
-    grid = max(2, height // _CELL_PIXELS), max(2, width // _CELL_PIXELS)
-    cells = plane @ np.diag([width / grid[1], height / grid[0], 1])
-    *points, depth = np.tensordot(cells, [*np.indices(grid)[::-1], np.ones(grid)], 1)
+    grid = max(2, height // _GRID_PIXELS), max(2, width // _GRID_PIXELS)
+    grid_to_plane = plane @ np.diag([width / grid[1], height / grid[0], 1])
+    *points, depth = np.tensordot(grid_to_plane, [*np.indices(grid)[::-1], np.ones(grid)], 1)
     depth = np.maximum(depth, MIN_PLANE_SCALE * np.abs(depth).max())
-    # ``side`` is the number of pixels that a side of the swatch covers at each cell.
+    # ``side`` is the number of pixels that a side of the swatch covers at each grid point.
     points, side = points / depth, depth / np.hypot(*plane[:2, 0])
     clock, gain = speed * float(push.clock[0]), np.ones(grid)
     if motion in _WIND_STRENGTHS:
         wind = np.interp(push.force[0], (-1, 1), _WIND_STRENGTHS[motion])
-        bow, gain = _blow_leaves(points, _relief(image, grid), wind, clock, bows=not plants)
+        bow, gain = _blow_leaves(points, _contrast(image, grid), wind, clock, bends=not plants)
         right, down = side * bow, 0.25 * side * np.abs(bow)
         if plants:
             image = plants.bend(image, plane, lambda at: wind * _PLANT_SHEAR * _lean(at, clock, 4))
-    elif motion.jolt:  # all of it shifts alike, since stone and wood must not wobble
+    elif motion.jolt:  # the image shifts rigidly, since stone and wood must not wobble
         right, down = np.multiply.outer(push.jolts[0], np.full(grid, motion.jolt * side.max()))
     elif motion == MOTIONS["pulse"]:
         right = down = np.zeros(grid)
-        gain = _pulse(_relief(image, grid), push.onsets[0])
+        gain = _pulse(_contrast(image, grid), push.onsets[0])
     else:
         amplitude, frequency = motion.ripple
         right, down = side * ripples_of(points, Flowing(ripple=amplitude, phase=frequency * clock))
@@ -88,44 +88,44 @@ def stir(
     frame.copy_(to_tensor(scale(moved, gain)))
 
 
-def _relief(image: np.ndarray, grid: tuple[int, int]) -> np.ndarray:
-    """Return how far each cell is lighter than its surroundings, from -1 to 1."""
+def _contrast(image: np.ndarray, grid: tuple[int, int]) -> np.ndarray:
+    """Return how much brighter each grid point is than its surroundings, from -1 to 1."""
     light = blur(grey(cv2.resize(image, grid[::-1], interpolation=cv2.INTER_AREA)), 1)
     return np.tanh((light - blur(light, 8)) / (light.std() + 1e-3))
 
 
 def _blow_leaves(
-    points: np.ndarray, relief: np.ndarray, wind: float, clock: float, *, bows: bool
+    points: np.ndarray, contrast: np.ndarray, wind: float, clock: float, *, bends: bool
 ) -> tuple[np.ndarray, np.ndarray]:
     """Return how far the wind moves leaves to the right, in sides of the swatch, and the factor on their brightness.
 
     Args:
-        bows: whether all of them bow in the gusts. Upright plants are bent one by one instead.
+        bends: whether all foliage bends with the gusts. Upright plants are bent one by one instead.
     """
     gusts = _gusts(points, clock)
-    right = _TIP_SHIFT * (0.3 + gusts) * (1 + 0.4 * relief) * _swing(7 * points, clock)
-    if bows:
-        right += _FOLIAGE_SHIFT * _lean(points, clock, 2) * (1 + 0.15 * relief)
+    right = _TIP_SHIFT * (0.3 + gusts) * (1 + 0.4 * contrast) * _swing(7 * points, clock)
+    if bends:
+        right += _FOLIAGE_SHIFT * _lean(points, clock, 2) * (1 + 0.15 * contrast)
     return wind * right, 1 + _BENT_BRIGHTENING * wind * (2 * gusts - 1)
 
 
-def _pulse(relief: np.ndarray, onsets: np.ndarray) -> np.ndarray:
+def _pulse(contrast: np.ndarray, onsets: np.ndarray) -> np.ndarray:
     """Return the factor by which the recent onsets lighten the highlights."""
     ages, forces, _ = onsets.T
     strength = forces @ np.exp(-ages / _PULSE_SECONDS)
-    return 1 + _PULSE_BRIGHTENING * strength * smoothstep(relief, -0.4, 0.8)
+    return 1 + _PULSE_BRIGHTENING * strength * smoothstep(contrast, -0.4, 0.8)
 
 
 def _gusts(points: np.ndarray, clock: float) -> np.ndarray:
     """Return how hard the wind blows at some points ``[2, ...]``, from 0 to 1. Its gusts run to the right."""
     across, along = points
-    # As waves, they are equally strong all the time. Only the sound makes the wind rise.
+    # Gusts are waves of constant amplitude. Only the sound makes the wind rise.
     passed = across - clock + 0.7 * along
     return 0.5 + 0.5 * np.sin(math.tau * passed / _GUST_LENGTH + 1.2 * _NOISE(0.6 * passed, along))
 
 
 def _swing(points: np.ndarray, clock: float) -> np.ndarray:
-    """Return oscillations with a deviation of about 1. Points that are 1 apart have phases of their own."""
+    """Return oscillations with a standard deviation of about 1. Points that are 1 apart have independent phases."""
     across, along = points
     offset = 2 * _NOISE(0.3 * across + 0.4 * clock, 0.3 * along + 20)
     phase = math.tau * _FLUTTER_HZ * clock + offset

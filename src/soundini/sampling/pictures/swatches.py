@@ -26,24 +26,24 @@ from soundini.sampling.pipeline.start import Start
 from soundini.sound.hearing.looks import Flowing, is_sky
 
 _SWATCH_SIDES = {FLOOR: 1.3 * 0.82, CEILING: 0.7 * 0.55, UPRIGHT: 0.7, VEIL: 1.0}
-"""Side of the nearest swatch, in sizes of its region. Larger flowers show their flaws, and larger stars look like stains."""
+"""Side of the nearest tile, relative to its region. Larger flowers show their flaws, and larger stars look like stains."""
 _SHARPENING = 0.45
 _CONTRAST_LOSS = 0.12
-"""Strong guidance makes an image harsh."""
+"""Fraction of contrast that is removed, because strong guidance makes an image harsh."""
 _STAR_PIXELS = 1.3
 _WHITE_STAR_QUANTILE = 0.9988
 _SKY_DARKENING = 0.25
 _COLOURFUL_DEVIATIONS = (0.05, 0.08)
-"""Between these deviations from its main hue, a swatch begins to count as colourful on purpose."""
+"""Colour is kept increasingly as a swatch's deviation from its main hue grows across this range. Less is taken for specks."""
 _SPECK_SATURATION = 0.45
-"""Share of their colour that specks of other hues keep in any other swatch."""
+"""Fraction of their saturation that off-hue specks keep in a swatch of mostly one hue."""
 
 
 class SwatchRenderer(DraftRenderer):
     """Samples one square swatch, starting from the colour of its sound."""
 
     def make_start(self) -> Start:
-        # Without the number of its frame, it gets the same noise in every sequence, and in a preview.
+        # With frame number 0, the swatch gets the same noise in every sequence, and in a preview.
         timeline = replace(self.timeline.select([0]), frames=np.zeros(1, int))
         return Start.plain(timeline, self.window.size).with_blotches(self.seed)
 
@@ -53,7 +53,7 @@ class SwatchRenderer(DraftRenderer):
 
 
 class StillWindow(SurfaceWindow):
-    """Edits a still surface. Its start and its flow both come from the plane, so that it stays where it is."""
+    """Edits a still surface. Its start images and its flow both come from the plane, so it stays fixed in the scene."""
 
     def make_start(self) -> tuple[Start, FlowPairs]:
         size, device, planes = self.window.size, self.pack.device, self._planes

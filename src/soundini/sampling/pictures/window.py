@@ -1,6 +1,6 @@
 """The base classes of the renderers: prepare one window for the denoising loop, interpolate its result, and composite it.
 
-A *sequence* is a run of windows that show one continuous picture of a sound, such as a sea. It ends at a cut, a silence or
+A *sequence* is a run of windows that show one continuous effect, such as a sea. It ends at a cut, a silence or
 another kind of sound. A *draft* is one image that is sampled before a sequence, and from which its frames are made.
 """
 
@@ -37,7 +37,7 @@ from soundini.sampling.windows.store import FinishedWindow
 from soundini.sound.hearing.looks import is_sky
 
 _MAX_THREADS = 4
-"""Each one holds the float images of a whole frame."""
+"""Maximum number of compositing threads. Each one holds the float images of a whole frame."""
 _CROSS_FADE_KEYFRAMES = 4
 
 
@@ -69,7 +69,7 @@ class SequenceCompositor(ABC):
 
     Attributes:
         last_sample: the frame that the next window shares, as it was sampled.
-        seam: what the loop has recorded of that frame.
+        seam: the noise, predictions and gradients that the loop recorded for that frame.
         last_image: its finished image, over which the next sound fades in.
     """
 
@@ -80,14 +80,14 @@ class SequenceCompositor(ABC):
 
     @abstractmethod
     def begin(self, at: CuedFrame, row: int, image: Tensor) -> Callable[[], Frame]:
-        """Do the part of compositing that needs the frames in their order, and return the rest for any thread."""
+        """Do the part of compositing that must run in frame order, and return a function that any thread can run to finish."""
 
 
 class SceneRenderer(Renderer[SceneSampler]):
     """A renderer that knows the sound and the scene of its window.
 
     Args:
-        timeline: of all its frames, sampled or not.
+        timeline: the targets and levels of all its frames, sampled or not.
     """
 
     def __init__(self, sampler: SceneSampler, task: WindowTask, timeline: Timeline) -> None:
@@ -104,7 +104,7 @@ class SceneRenderer(Renderer[SceneSampler]):
     def render_preview(
         self, i: int, kind: Kind, drafts: Drafts, sampled: Tensor | None = None
     ) -> tuple[int, np.ndarray]:
-        """Composite an unfinished image, or else the start, into one frame. A renderer of its own leaves the edit as it is."""
+        """Composite an unfinished sample, or else the start image, into frame ``i``. A new renderer avoids side effects."""
         row, frame = self.window.start + i, self.task.frames[i]
         window = replace(self.window, start=row, stop=row + 1, keyframes=None)
         task = WindowTask(PlanEntry(window, kind, [row], 1), [frame], inherited=drafts)
@@ -181,7 +181,7 @@ class PipelineWindow(SceneRenderer):
     def prepare(self) -> PipelineInputs:
         start, motion = self._start_and_motion
         start, pairs = start.select(self.keyframes), keyframe_pairs(motion, self.keyframes)
-        return_memory()  # what the threads of mattes and compositing have freed
+        return_memory()  # release what the matting and compositing threads have freed
         seam = Seam(self.compositor.seam, self.seam)
         return PipelineInputs.of(self.task.entry, start, pairs, seam)
 
@@ -218,7 +218,7 @@ class PipelineWindow(SceneRenderer):
         return frames
 
     def interpolate_change(self, sampled: Tensor) -> Tensor:
-        """Interpolate only what sampling has changed in the start, so that no other moment of the scene shows as a ghost."""
+        """Interpolate only the difference from the start images, so that the scene in the keyframes leaves no ghosts."""
         start = self.start.frames
         return self.interpolate(sampled - start[self.keyframes]).add_(start)
 
@@ -229,7 +229,7 @@ def _composite_frames(
     compositor: SequenceCompositor,
     images: Sequence[Tensor],
 ) -> Iterator[Frame]:
-    """Composite each new frame of a window as it is taken, and cross-fade from the last image of the sound before."""
+    """Lazily composite the new frames of a window, and cross-fade from the last image of the previous sound."""
     first, fade_frames = (
         task.entry.window.start,
         task.entry.window.sampled[:_CROSS_FADE_KEYFRAMES][-1],
@@ -260,7 +260,7 @@ def _cross_fade(old: Frame, new: Frame, share: float) -> Frame:
 
 
 def _wipe_in(sampler: SceneSampler, frame: Frame, row: int) -> Frame:
-    """Show the edit only as far as it has advanced over the frame, if it takes turns with the pictures of other sounds."""
+    """Apply the wipe transition by which this effect replaces, or gives way to, the effect of another sound."""
     stem, look = sampler.stem, sampler.dynamics.look[row]
     if stem is None or fades_by_size(sampler.entry_kinds[row], look):
         return frame

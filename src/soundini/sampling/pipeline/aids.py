@@ -30,13 +30,13 @@ from soundini.sampling.pipeline.start import Start
 from soundini.sampling.pipeline.timeline import Timeline, per_frame
 
 _SMALL_REGION = 0.25
-"""Share of the crop below which a gradient is scaled down. All of it falls on few pixels there, and would turn them to noise."""
+"""Gradients are scaled down in regions below this fraction of the crop. Concentrated on few pixels, they would cause noise."""
 _FLOW_SECONDS = 1 / 12
 """L_flow pulls a frame towards the neighbours within about this time, and always towards the nearest."""
 _FLOW_RATE = 5e-5
-"""Size of the step on L_flow, for each unit of λ_flow."""
+"""Step size of the descent on L_flow, per unit of λ_flow."""
 _SEAM_WEIGHT = 3
-"""Factor on the weight of the frame that the window before has sampled, since it cannot meet its neighbour halfway."""
+"""Extra weight of the frame shared with the previous window. That frame is fixed, so it cannot meet its neighbour halfway."""
 _MAX_DEVIATIONS = 3.0
 """Limit of an equalised gradient, in standard deviations."""
 _RIPPLE_PIXELS = 0.6
@@ -45,13 +45,13 @@ _GRAIN_DEVIATION = 0.025
 
 
 class StageAids(Aids):
-    """The aids of one stage. The loop counts its steps ``i`` from 0, while noise and seams are numbered through all stages.
+    """The aids of one stage. The step index ``i`` restarts in each stage, while noise and seams are numbered across all stages.
 
     Args:
-        start: at the size of the stage.
+        start: the start images, at the size of the stage.
         motion: the flow that the edit follows, at any size, or None if no aid needs it.
         user_terms: a user's losses. They see every frame, and their gradient is not shared between frames.
-        gradients: differentiate the paper's loss, and the user's.
+        gradients: the gradient calculators for the paper's loss and for the user's.
     """
 
     def __init__(
@@ -106,7 +106,7 @@ class StageAids(Aids):
         return self._network(x, t, self.seed, tracked, self.seam.shared)
 
     def before_losses(self, x_hat: Tensor, i: int) -> Tensor:
-        """Give the frame that the window before has sampled the x̂ that it had there."""
+        """Replay the x̂ of the frame shared with the previous window, and record that of the last frame for the next."""
         name = f"x_hat {self.stage.first + i}"
         return self.seam.record(name, self.seam.replay(name, x_hat))
 
@@ -160,7 +160,7 @@ class StageAids(Aids):
         return self.seam.record(name, carried)
 
     def _choose_guided(self, i: int) -> list[int] | None:
-        """Choose the frames whose gradient a step computes, or None for all. They take turns between any two breaks."""
+        """Choose the frames that get a gradient in step ``i``, or None for all. The choice rotates within each unbroken run."""
         if not (self._motion and self.config.share_gradient):
             return None
         is_edited = (self._mask.amax((1, 2, 3)) > 0).numpy(force=True)
@@ -171,13 +171,13 @@ class StageAids(Aids):
             return bool((targets[a] - targets[b]).norm() > self.config.min_change)
 
         for run in np.split(np.arange(len(is_edited)), breaks):
-            if run[0] < self.seam.shared:  # it brings a gradient, which also serves its neighbour
+            if run[0] < self.seam.shared:  # the replayed gradient also serves the next frame
                 run = run[2:] if len(run) > 2 else run[1:]
             if not len(run):
                 continue
-            least = 2 if differ(run[-1], run[0]) else 1  # L_DSG needs two frames
-            stride = min(self._stride, max(1, len(run) // least))
-            # At a high frame rate, the next frame would see almost the same.
+            min_guided = 2 if differ(run[-1], run[0]) else 1  # L_DSG needs two frames
+            stride = min(self._stride, max(1, len(run) // min_guided))
+            # Advance by a third of the stride per step. At a high frame rate, adjacent frames are almost the same.
             offset = (self.stage.first + i) * max(1, round(stride / 3)) % stride
             guided += [row for row in run[offset::stride].tolist() if is_edited[row]]
         if guided and self.seam.shared and differ(guided[0], 0):
@@ -222,23 +222,23 @@ class StageAids(Aids):
         weight = ((count - 1 - i) / sum(range(count)) * 2) ** 0.5  # early steps get the most
         return x_hat + weight * per_frame(amounts, grey) * grey / grey.std((2, 3), keepdim=True)
 
-    def _weigh_neighbours(self, seconds: np.ndarray, givers: Sequence[int]) -> Tensor:
-        """Return how much frame i takes from frame j, ``[N, N]``: nothing from beyond the next onset, nor from a past bolt.
+    def _weigh_neighbours(self, seconds: np.ndarray, sources: Sequence[int]) -> Tensor:
+        """Return the weight of frame j for frame i, ``[N, N]``. It is 0 for frames past the next onset, or with an old bolt.
 
         Args:
             seconds: for each frame i, the standard deviation of the Gaussian over time.
-            givers: the frames j that may give anything.
+            sources: the frames j that may have a weight.
         """
         timeline, frames = self.timeline, np.arange(len(seconds))
         times = timeline.sound.durations.cumsum() - timeline.sound.durations
-        apart = np.abs(times - times[:, None]).round(9)
+        time_apart = np.abs(times - times[:, None]).round(9)
         onsets, has_bolt = timeline.is_onset.cumsum(), timeline.flashes > 0
-        allowed = np.isin(frames, givers) & (onsets <= onsets[:, None])
+        allowed = np.isin(frames, sources) & (onsets <= onsets[:, None])
         allowed &= ~has_bolt | (has_bolt[:, None] & (onsets == onsets[:, None]))
         is_near = np.abs(frames - frames[:, None]) < self._stride
-        allowed &= is_near | (apart <= 2.5 * seconds[:, None])
+        allowed &= is_near | (time_apart <= 2.5 * seconds[:, None])
         allowed &= self._shots == self._shots[:, None]
-        weights = allowed * np.exp(-0.5 * (apart / seconds[:, None]) ** 2)
+        weights = allowed * np.exp(-0.5 * (time_apart / seconds[:, None]) ** 2)
         return torch.from_numpy(weights / weights.max(1, keepdims=True).clip(1e-9)).float()
 
 

@@ -31,7 +31,7 @@ from soundini.sampling.pipeline.tunings import Tuning
 class BasePipeline:
     def __init__(self, pack: ModelPack) -> None:
         if not pack.has_prior or pack.samples_materials:
-            raise _samples_no_frames(pack.name)
+            raise _no_frame_prior_error(pack.name)
         self.pack = pack
         self.config = PipelineConfig.of(pack)
         pack.with_sound_encoder(self.config.sound_encoder)  # loads it now, like the other networks
@@ -58,7 +58,7 @@ class BasePipeline:
         """
         dtype = torch_dtype or dtype
         if str(name) in (READY_PACK, LIGHT_PACK):
-            raise _samples_no_frames(str(name))
+            raise _no_frame_prior_error(str(name))
         device, autocast = _checked_device(device), _autocast_type(dtype)
         if is_prior(name):
             encoders = load_encoders(SMALL_PACK, device=device)
@@ -119,7 +119,7 @@ class BasePipeline:
     def _plan(
         self, clip: MaskedVideo, config: PipelineConfig, tuning: Tuning
     ) -> tuple[list[PipelineStage], BatchedPrior]:
-        """Choose the stages and the batches, or refuse frames that do not fit into memory."""
+        """Choose the stages and the batch size. Raise an error if the frames do not fit into memory."""
         check_prior(self.pack, config.cfg_scale, config.class_label)
         fine = clip.size_for(round(tuning.size_factor * FINE_SCALE * config.size))
         stages = plan_stages(self.pack.denoiser, config, clip.size, fine, tuning)
@@ -133,7 +133,7 @@ class BasePipeline:
     ) -> tuple[Tensor, dict[str, list[float]]]:
         """Run the steps with a progress bar and a callback. Return the last frames, and each loss at each step."""
         x, losses, curves = torch.empty(0), {}, {}
-        for step in tqdm(_while_finite(steps), total=total, **self._progress_bar_config):
+        for step in tqdm(_check_finite(steps), total=total, **self._progress_bar_config):
             x, losses = step.x, step.diagnostics or losses
             for name, loss in losses.items():
                 curves.setdefault(name, []).append(float(loss))
@@ -144,8 +144,8 @@ class BasePipeline:
         return x, curves
 
 
-def _while_finite(steps: Iterable[SamplingStep]) -> Iterator[SamplingStep]:
-    """Pass steps on. Refuse frames or gradients that are not finite, with advice for a caller of the pipeline."""
+def _check_finite(steps: Iterable[SamplingStep]) -> Iterator[SamplingStep]:
+    """Yield the steps. If frames or gradients are not finite, raise an error with advice for a caller of the pipeline."""
     try:
         for step in steps:
             if not step.x.isfinite().all():
@@ -171,7 +171,7 @@ def _autocast_type(dtype: torch.dtype) -> torch.dtype | None:
     return None if dtype == torch.float32 else dtype
 
 
-def _samples_no_frames(name: str) -> ModelError:
+def _no_frame_prior_error(name: str) -> ModelError:
     return ModelError(
         "{models} has no diffusion model of frames; use paper-small or paper-256", models=name
     )

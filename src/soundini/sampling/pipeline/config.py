@@ -1,4 +1,4 @@
-"""The settings of :class:`~soundini.SoundiniPipeline`, and how they follow from a pack of models or from the recipe of an edit.
+"""The settings of :class:`~soundini.SoundiniPipeline`, and how they are derived from a model pack or from an edit's recipe.
 
 The switches from ``colour_start`` on are *aids*: heuristics that we add to the paper's method.
 """
@@ -126,7 +126,7 @@ class PipelineConfig(Section):
 
     @classmethod
     def from_recipe(cls, recipe: Recipe) -> PipelineConfig:
-        """Read a recipe. The aids for which it has no setting are on."""
+        """Convert a recipe. Aids that have no setting in a recipe are turned on."""
         sampling, guidance = recipe.sampling, recipe.guidance
         return cls(
             num_inference_steps=sampling.steps,

@@ -30,16 +30,16 @@ type SoundLike = Sound | Array | str | os.PathLike[str] | tuple[Array, int] | tu
 OutputType = Literal["np", "pt", "pil"]
 
 _MAX_OVERSHOOT = 0.1
-"""Share of their range by which resized floats may exceed it, on average over a block."""
+"""Maximum overshoot of float frames, as a fraction of their range, averaged over a block. Resizing causes overshoot."""
 _BLOCK_PIXELS = 8
 _MAX_RINGING = 0.45
-"""The same share for single pixels, beside sharp edges."""
+"""Maximum overshoot of single pixels, which ring beside sharp edges."""
 _FAINT_OPACITY = 0.15
 _MAX_SOUND_CHANNELS = 32
 
 
 class GivenFrames:
-    """A caller's frames, converted to bytes. It remembers their form, so that an edit can be returned alike.
+    """A caller's frames, converted to ``uint8``. Their type and layout are remembered, to return the edit in the same form.
 
     Attributes:
         rgb: ``uint8 [N, H, W, 3]``.
@@ -138,11 +138,11 @@ def as_mask(mask: MaskLike, shape: tuple[int, ...]) -> np.ndarray:
     """
     images: Any = [mask] if isinstance(mask, Image.Image) else mask
     if _are_images(images):
-        mask = _weights([of_image(image) for image in images])
+        mask = _to_weights([of_image(image) for image in images])
     values = _channels_last(_to_numpy(mask, "mask"), shape)
-    weights = _weights([*map(_classify_values, values)])
-    if 0 < (most := max(float(each.max()) for each in weights)) < _FAINT_OPACITY:
-        message = f"the mask's opacity is at most {most:.0%}, so the edit will be faint; give 1 or 255 where to edit"
+    weights = _to_weights([*map(_classify_values, values)])
+    if 0 < (max_opacity := max(float(each.max()) for each in weights)) < _FAINT_OPACITY:
+        message = f"the mask's opacity is at most {max_opacity:.0%}, so the edit will be faint; give 1 or 255 where to edit"
         warnings.warn(message, stacklevel=2)
     return weights[0] if len(weights) == 1 else np.stack(weights)
 
@@ -157,7 +157,7 @@ def _channels_last(values: np.ndarray, shape: tuple[int, ...]) -> np.ndarray:
         for channels in (1, 3, 4):
             if values.shape == (*count, *size, channels):
                 return values.reshape(-1, *size, channels)
-            # Three planes that differ may as well be the masks of too few frames.
+            # Without a batch axis, three different planes could be the masks of three frames, so they are refused.
             is_first = values.shape == (*count, channels, *size)
             if is_first and (count or (channels == 3 and (values == values[0]).all())):
                 return np.moveaxis(values, -3, -1).reshape(-1, *size, channels)
@@ -183,11 +183,11 @@ def _classify_values(values: np.ndarray) -> Picture:
     return Picture(values[..., 0], "grey" if values.dtype == np.uint8 else "integer")
 
 
-def _weights(masks: list[Picture]) -> list[np.ndarray]:
+def _to_weights(masks: list[Picture]) -> list[np.ndarray]:
     meaning = Meaning("array")
     for mask in masks:
         meaning.see(mask)
-    # No compression has touched the levels of an array.
+    # Unlike a video file, an array has no compression artefacts.
     meaning.is_exact = not meaning.has_grey_labels
     return [meaning.mask(mask) for mask in masks]
 

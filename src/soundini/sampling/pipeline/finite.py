@@ -7,7 +7,7 @@ from soundini.errors import NotFiniteError, Option
 
 
 class FiniteGradients:
-    """Differentiates one loss at each step of a loop. A frame whose gradient overflows is not guided in that step."""
+    """Computes the gradient of one loss at each step of a loop. A frame whose gradient overflows gets zeros in that step."""
 
     def __init__(self) -> None:
         self._were_finite: list[Tensor] = []

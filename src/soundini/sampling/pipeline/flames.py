@@ -22,18 +22,18 @@ _GLOW_RGB = (0.8, 0.05, -0.7)
 _SMOKE_RGB = (-0.5, -0.53, -0.56)
 _FIREBALL_RGB = (0.7, 0, -0.55)
 _COOLING_SECONDS = 1.3
-"""Time in which an explosion has mostly turned to smoke."""
+"""Time constant with which an explosion turns to smoke."""
 _OVEREXPOSURE_RGB = (0.2, 0.12, 0.3)
-"""What the hottest parts gain, as in a camera that is exposed for the scene."""
+"""Colour added to the hottest parts, which a camera that is exposed for the scene would overexpose."""
 _DAYLIGHT_GREEN = 0.13
 """Green that red flames gain, because they look yellower by day."""
 _MAX_SHADING = 0.35
-"""Share by which light from above lightens or darkens a billow."""
+"""Maximum fraction by which light from above brightens or darkens a billow."""
 _SOOT_OPACITY = 0.9
 _FIRELIGHT_RGB = (0.6, 0.1, -0.35)
-"""Relative change of the scene beside flames."""
+"""Relative change in the scene's colour beside flames."""
 _SOOT_LEVELS = (0.15, 0.6)
-"""Loudness between which a fire gets its soot and its dim flames. Around a small fire they would make a dark block."""
+"""Soot and dim flames fade in across this range of loudness. Around a small fire they would make a dark block."""
 
 
 def paint_glow(heat: Tensor, timeline: Timeline) -> Tensor:
@@ -56,7 +56,7 @@ def shade_billows(heat: Tensor) -> Tensor:
 def key_flames(sampled: Tensor, heat: Tensor, timeline: Timeline) -> tuple[Tensor, Tensor, Tensor]:
     """Return the colours of a fire in [0, 1], its alpha with soot and smoke, and the alpha of its flames alone.
 
-    The further out a flame is, the brighter it must be to stay.
+    The further out a flame is, the brighter it must be to survive the key.
     """
     red, green, blue = ((sampled + 1) / 2).split(1, 1)
     unit = _percent_of_side(heat)

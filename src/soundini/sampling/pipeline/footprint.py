@@ -25,10 +25,10 @@ from soundini.sampling.pipeline.config import PipelineConfig
 _WORKING_COPIES = 3
 """Copies of the largest activation that a pass without a gradient holds."""
 _TEXTURE_DECODER_LATENTS = 20
-"""The largest activation of the decoder of textures, in sizes of its latent."""
+"""Size of the texture decoder's largest activation, in multiples of its latent."""
 _AUTOCAST_SHARE = 0.85
 """Bytes that a network saves under autocast, as a share of those in float32. Its norms stay in float32."""
-_COUNTED: WeakKeyDictionary[UNetDenoiser, dict[object, tuple[int, int]]] = WeakKeyDictionary()
+_BYTES_CACHE: WeakKeyDictionary[UNetDenoiser, dict[object, tuple[int, int]]] = WeakKeyDictionary()
 
 
 @dataclass(frozen=True)
@@ -40,7 +40,7 @@ class Footprint:
         network_recomputed: the same with ``compute.checkpoint``.
         working: needed by the prior for one frame without a gradient.
         losses: saved by the losses for one frame.
-        offloaded: what ``compute.offload`` moves off the device, once; 0 on a CPU.
+        offloaded: the weights that ``compute.offload`` moves off the device; 0 on a CPU.
         decoding: saved while the latent of one frame is decoded for the gradient.
     """
 
@@ -52,7 +52,7 @@ class Footprint:
     decoding: int = 0
 
     def with_gradient_at(self, share: float) -> Footprint:
-        """Count the network's gradient at a share of the pixels, as the first of two stages takes it."""
+        """Scale the prior's saved bytes for a gradient at a fraction of the pixels, as in a smaller first stage."""
         return replace(
             self,
             network=round(share * self.network),
@@ -60,10 +60,10 @@ class Footprint:
         )
 
     def need(self, frames: int, compute: ComputeConfig) -> int:
-        """Return the bytes of a step that computes the gradient of so many frames."""
+        """Return the bytes of a step that computes the gradient of a given number of frames."""
         network = self.network_recomputed if compute.recomputes else self.network
-        together = min(compute.frames_at_once or frames, frames)
-        held = frames * self.losses + together * (network or self.working) + self.decoding
+        batch_size = min(compute.frames_at_once or frames, frames)
+        held = frames * self.losses + batch_size * (network or self.working) + self.decoding
         return held - (self.offloaded if compute.offloads else 0)
 
 
@@ -97,9 +97,9 @@ def network_bytes(
 ) -> tuple[int, int]:
     """Return the bytes that a U-Net saves for one frame, and its largest activation. It runs on torch's ``meta`` device."""
     dtype = next(denoiser.unet.parameters()).dtype
-    counted, key = _COUNTED.setdefault(denoiser, {}), (size, recompute, dtype, denoiser.autocast)
-    if key in counted:
-        return counted[key]
+    cache, key = _BYTES_CACHE.setdefault(denoiser, {}), (size, recompute, dtype, denoiser.autocast)
+    if key in cache:
+        return cache[key]
     weights = {
         name: torch.empty_like(value, device="meta")
         for name, value in (*denoiser.unet.named_parameters(), *denoiser.unet.named_buffers())
@@ -118,8 +118,8 @@ def network_bytes(
     share = 1.0 if denoiser.autocast is None else _AUTOCAST_SHARE
     # while a part is computed again, its activations take memory too
     block = 2 * saved.largest if recompute else 0
-    counted[key] = int(share * (saved.total + block)), int(share * saved.largest)
-    return counted[key]
+    cache[key] = int(share * (saved.total + block)), int(share * saved.largest)
+    return cache[key]
 
 
 def _prior_bytes(prior: Prior, size: tuple[int, int]) -> tuple[int, int, int]:
@@ -132,14 +132,14 @@ def _prior_bytes(prior: Prior, size: tuple[int, int]) -> tuple[int, int, int]:
         x = prior.encode(torch.zeros(1, 3, prior.stride, prior.stride, device=prior.device))
     counts = []
     for part in (lambda noisy: prior.output(noisy, 0), prior.decode, prior.sketch):
-        with torch.enable_grad(), _SavedBytes(prior.parameters(), only_traced=True) as saved:
+        with torch.enable_grad(), _SavedBytes(prior.parameters(), split_constants=True) as saved:
             part(x.clone().requires_grad_())
         counts.append(saved)
-    network, decoder, sketch = counts
+    network, decoder, loss_decoder = counts
     scale = math.prod(size) / prior.stride**2
     largest = max(network.largest, decoder.largest)
-    total = int(scale * network.total) + network.untraced
-    return total, int(scale * largest), int(scale * sketch.total)
+    total = int(scale * network.total) + network.constant
+    return total, int(scale * largest), int(scale * loss_decoder.total)
 
 
 def _loss_bytes(pack: ModelPack, config: PipelineConfig, size: tuple[int, int]) -> int:
@@ -174,15 +174,15 @@ class _SavedBytes:
     """A context that counts the bytes which autograd saves for a backward pass.
 
     Args:
-        only_traced: count tensors without a gradient, such as copies of frozen weights, in ``untraced`` instead of ``total``.
+        split_constants: count tensors without a gradient, such as copies of frozen weights, in ``constant`` instead of ``total``.
     """
 
-    def __init__(self, ignored: Iterable[Tensor], *, only_traced: bool = False) -> None:
-        self._only_traced = only_traced
+    def __init__(self, ignored: Iterable[Tensor], *, split_constants: bool = False) -> None:
+        self._only_traced = split_constants
         self._ignored = {t.untyped_storage()._cdata for t in ignored}
         self._storages: dict[int, torch.UntypedStorage] = {}
         self._hooks = torch.autograd.graph.saved_tensors_hooks(self._keep, lambda tensor: tensor)
-        self.total = self.largest = self.untraced = 0
+        self.total = self.largest = self.constant = 0
 
     def _keep(self, tensor: Tensor) -> Tensor:
         """Count a tensor, and return a detached one. The tensor itself would form a cycle that is never freed."""
@@ -190,7 +190,7 @@ class _SavedBytes:
         if storage._cdata in self._ignored:
             return tensor.detach()
         if self._only_traced and not tensor.requires_grad:
-            self.untraced += storage.nbytes()
+            self.constant += storage.nbytes()
             return tensor.new_empty(0)  # no gradient is computed, so it can go
         # kept alive, so that its address is not reused
         self._storages[storage._cdata] = storage

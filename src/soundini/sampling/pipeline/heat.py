@@ -19,24 +19,24 @@ from soundini.sampling.pipeline.mattes import close_gaps
 from soundini.sampling.pipeline.timeline import Timeline
 
 Noise = Callable[[np.ndarray, np.ndarray], np.ndarray]
-"""Reads smooth noise at x and y. Its standard deviation and the size of its features are about 1."""
+"""A function that samples smooth noise at x and y. Its standard deviation and its feature size are about 1."""
 
 RISE_SPEED = 1.0
-"""In heights of the flames a second."""
+"""Speed at which flames rise, in flame heights per second."""
 _TONGUE_NOISE = 0.16
 """Standard deviation of the noise in the outline of flames."""
 _PUFF_NOISE = 0.12
-"""The same for an explosion."""
+"""Standard deviation of the noise in the outline of an explosion."""
 _EXPANSION_SECONDS = 0.09
-"""Time in which an explosion gets two thirds of the way to its full size."""
+"""Time constant with which an explosion expands to its full size."""
 _ASCENT_SECONDS = 1.1
-"""Time in which it gets as far towards the top of its region."""
+"""Time constant with which an explosion rises to the top of its region."""
 _BILLOWS = 46
 _GOLDEN_ANGLE = math.pi * (3 - 5**0.5)
 
 
 def heat_of(regions: Tensor, timeline: Timeline, seed: int, *, moves: bool) -> Tensor:
-    """Fill regions with flames or an explosion, for binary ``[N, 1, h, w]`` on the CPU."""
+    """Return the heat of flames or an explosion that fill binary regions, ``[N, 1, h, w]`` on the CPU."""
     heat = np.zeros(regions.shape, np.float32)
     noise, sizes = noise_of(seed), timeline.levels * timeline.flame_sizes
     seconds = moves * timeline.flame_seconds
@@ -62,7 +62,7 @@ def heat_of_plumes(
 
     Args:
         plumes: 1 on the burning object and 0 at the tips of its flames, ``[N, 1, h, w]`` on the CPU.
-        leans: in each frame, how far the flames trail to the right, for each unit that they rise.
+        leans: in each frame, how far the flames trail to the right per unit of height.
     """
     noise, size, heat = noise_of(seed), plumes.shape[2:], []
     down, across = np.indices(size) / math.prod(size) ** 0.5 - 0.5
@@ -83,7 +83,7 @@ def noise_of(seed: int) -> Noise:
 def _coordinates(part: np.ndarray) -> tuple[np.ndarray, np.ndarray, float]:
     """Return coordinates from -1 to 1 across a shape and from 0 to 1 up it, and its aspect ratio.
 
-    They come from its moments, which are steadier than its bounds.
+    They come from its image moments, which are steadier than its bounding box.
     """
     rows, columns = part.nonzero()
     height, width = (12**0.5 * each.std() + 1 for each in (rows, columns))
@@ -109,7 +109,7 @@ def _flames(
 def _fireball(
     noise: Noise, across: np.ndarray, up: np.ndarray, size: float, age: float | None
 ) -> np.ndarray:
-    """Return a ball of billows that fly apart, and then rise on a stem. Without an age, it has just reached its size."""
+    """Return a ball of billows that fly apart, and then rise on a stem. If ``age`` is None, it has just reached full size."""
     age = 3 * _EXPANSION_SECONDS if age is None else age
     size = size * (1 - 0.6 * math.exp(-age / _EXPANSION_SECONDS))
     risen = -math.expm1(-age / _ASCENT_SECONDS)

@@ -35,7 +35,7 @@ from soundini.scene.mattes import matte_source
 from soundini.scene.parts import IS_FIGURE
 
 _MIN_MASK_PIXELS = 16
-"""At the size of sampling. A smaller mask shows nothing."""
+"""Minimum area of a mask at the sampling resolution. A smaller mask shows no edit."""
 _MIN_VISIBLE_LEVEL = 0.02
 
 
@@ -73,7 +73,7 @@ class MaskedVideo:
             warnings.warn("the mask is too small to show an edit; enlarge it", stacklevel=5)
 
     def size_for(self, side: int) -> tuple[int, int]:
-        """Return the size at which the crop has as many pixels as the whole frame would with that longer side."""
+        """Return the size at which the crop has as many pixels as the whole frame resized to a longer side of ``side``."""
         height, width = self.frames.shape[1:3]
         size = edit_size(Box(0, 0, width, height), min(side, max(height, width)), self._stride)
         return _largest_size(self._box, math.prod(size), self._stride) if self._is_cropped else size
@@ -122,7 +122,7 @@ class MaskedVideo:
 
 
 def _largest_size(box: Box, pixels: int, stride: int) -> tuple[int, int]:
-    """Return the largest size of a crop that has at most so many pixels."""
+    """Return the largest size of a crop that has at most ``pixels`` pixels."""
     sizes = (edit_size(box, side, stride) for side in range(stride, pixels // stride + 1, stride))
     return max(size for size in sizes if math.prod(size) <= pixels)
 
@@ -130,7 +130,7 @@ def _largest_size(box: Box, pixels: int, stride: int) -> tuple[int, int]:
 def read_audio(
     audio: SoundLike, sample_rate: int | None, fps: SupportsFloat, frames: int
 ) -> tuple[Sound, np.ndarray]:
-    """Return a sound as mono with a peak of 1, and the second at the middle of each frame."""
+    """Return a sound as mono with a peak of 1, and the time in seconds at the middle of each frame."""
     sound, fps = as_sound(audio, sample_rate).mono(), as_rate(fps, "fps")
     if sound.duration < (frames - 1) / fps:
         raise MediaError(
@@ -144,7 +144,7 @@ def read_audio(
 
 
 def draw_seed(generator: object) -> int:
-    """Draw the seed of a call from a generator, from a list of one, or from the generator of a seed."""
+    """Draw a seed from a ``torch.Generator``, a list with one generator, or an integer seed. None gives 0."""
     if generator is None:
         return 0
     if isinstance(generator, list) and len(generator) == 1:
@@ -157,7 +157,7 @@ def draw_seed(generator: object) -> int:
 
 
 def describe_window(start: Start, pack: ModelPack) -> WindowInputs:
-    """Describe the frames of a stage for a user's terms."""
+    """Collect the inputs that a user's loss terms get for one stage."""
     timeline, m = start.timeline, binary(start.matte)
     indices, levels = tuple(timeline.frames.tolist()), torch.from_numpy(timeline.levels).to(m)
     pairs = estimate_pairs(start.source, pack.flow)

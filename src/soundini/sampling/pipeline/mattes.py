@@ -9,15 +9,15 @@ from torch import Tensor
 from soundini.method.noise import gaussian
 
 _BLEED = 0.035
-"""How far an edit goes on behind the things around it, as a share of the crop's side."""
+"""Distance by which an edit extends behind neighbouring objects, as a fraction of the crop's side."""
 _BOX_FILL = (0.85, 0.95)
-"""Shares of its bounding rectangle between which a region begins to count as a box. An ellipse fills 0.79."""
+"""A region is increasingly treated as a box as it fills this range of its bounding rectangle. An ellipse fills 0.79."""
 _LOST_PER_EDGE = 0.08
-"""Share of a box that is not edited, for each of its edges that lies inside the frame."""
+"""Share of a box that is not edited, per edge that lies inside the frame."""
 _FEATHER_AREA = 0.35
 """Share of the edited area over which its matte fades out."""
 _MIN_FEATHER_WIDTH = 0.09
-"""At the edge of a box, as a share of its side."""
+"""Minimum width of the feather at the edge of a box, as a fraction of its side."""
 _ROUGHNESS = 0.1
 """Relative amplitude of the noise that makes an outline irregular."""
 
@@ -40,18 +40,18 @@ def grow_matte(region: Tensor, level: float, *, round_boxes: bool) -> Tensor:
     for label, (x, y, width, height, area) in enumerate(boxes[1:].tolist(), 1):
         part = labels == label
         edges = sum((x > 0, y > 0, x + width < part.shape[1], y + height < part.shape[0]))
-        # Beyond 1, the feather moves out of the region, and the user's own outline shows.
-        of_shape, of_box = 1 / (1 - _FEATHER_AREA), 1 - _LOST_PER_EDGE * edges
+        # At a coverage above 1, the feather moves out of the region, and the user's own outline shows.
+        shape_coverage, box_coverage = 1 / (1 - _FEATHER_AREA), 1 - _LOST_PER_EDGE * edges
         fill = round_boxes * area / (width * height)
-        full = float(np.interp(fill, _BOX_FILL, (of_shape, of_box)))
-        if level >= 1 and full == of_shape:  # all of it is covered, whatever the depth
+        max_coverage = float(np.interp(fill, _BOX_FILL, (shape_coverage, box_coverage)))
+        if level >= 1 and max_coverage == shape_coverage:  # the part is fully covered
             matte[part] = 1
             continue
         distance = cv2.distanceTransform(part.view(np.uint8), cv2.DIST_L2, cv2.DIST_MASK_PRECISE)
         rank = _irregular_depth(distance, area)[part].argsort(descending=True).argsort() / area
-        coverage = level * min(full, full**level)
+        coverage = level * min(max_coverage, max_coverage**level)
         opacity = ((1 - rank / coverage) / _FEATHER_AREA).clamp(0, 1)
-        if full < 1:  # no edge of a box may cut the edit off
+        if max_coverage < 1:  # no edge of a box may cut the edit off
             inside = torch.from_numpy(distance[part]) / (_MIN_FEATHER_WIDTH * area**0.5)
             opacity = opacity.minimum(inside**2)
         matte[part] = opacity

@@ -33,7 +33,7 @@ class BatchedPrior:
         kept: number of frames whose activations are kept for the gradient. The others run again in the backward pass.
         recomputes: whether gradient checkpointing within the network is needed too.
         condition: the embedded prompt or sound of each frame, if the prior takes one.
-        seen: the source and the mask of each frame, if the prior takes those.
+        seen: the source and the mask of each frame as input channels, for an inpainting prior.
     """
 
     prior: Prior
@@ -46,7 +46,7 @@ class BatchedPrior:
     def conditioned(
         self, timeline: Timeline, source: Tensor, m: Tensor, config: PipelineConfig
     ) -> BatchedPrior:
-        """Give the prior what it takes beside the noisy frames: their prompts or sounds, and the source."""
+        """Return a copy with the prior's conditioning: the prompts or sound embeddings, and the source frames."""
         prior, z = self.prior, timeline.targets
         prior.cfg_scale = config.cfg_scale
         condition = prior.read([{text: 1.0} if text else {} for text in timeline.prompts.tolist()])
@@ -61,7 +61,7 @@ class BatchedPrior:
         """Compute ε_θ(x_t, t), with a gradient for the tracked frames, or for all if that is None.
 
         Args:
-            skipped: number of first frames whose output is not needed, and is 0.
+            skipped: number of leading frames that are not computed. Their output is 0.
         """
 
         def run(frames: Tensor, rows: list[int]) -> Tensor:
@@ -97,31 +97,31 @@ class BatchedPrior:
         return nullcontext()
 
 
-def most_frames(taken: Footprint, free: float) -> int:
-    """Return the most frames that fit into so many free bytes, with every saving of memory."""
-    return math.floor((free - taken.network_recomputed - taken.decoding) / taken.losses)
+def most_frames(usage: Footprint, free: float) -> int:
+    """Return the maximum number of frames that fit into ``free`` bytes, with all memory savings on."""
+    return math.floor((free - usage.network_recomputed - usage.decoding) / usage.losses)
 
 
 @torch.enable_grad()
 def fit_network(
     pack: ModelPack, config: PipelineConfig, stages: list[PipelineStage], frames: int
 ) -> BatchedPrior:
-    """Choose the fastest way to run the prior that fits into memory, or refuse so many frames."""
+    """Choose the fastest way to run the prior that fits into memory. Raise an error if there are too many frames."""
     size, share = stages[-1].size, gradient_share(stages)
-    taken = footprint(pack, config, size, recompute=False).with_gradient_at(share)
+    usage = footprint(pack, config, size, recompute=False).with_gradient_at(share)
     free = FREE_FRACTION * free_bytes(pack.device)
-    left = free - frames * taken.losses - taken.decoding
-    if left >= (per_frame := max(taken.network, taken.working, 1)):
-        return BatchedPrior(pack.denoiser, min(frames, int(left // per_frame)))
-    taken = footprint(pack, config, size).with_gradient_at(share)
-    if left >= taken.network_recomputed:
+    spare = free - frames * usage.losses - usage.decoding
+    if spare >= (per_frame := max(usage.network, usage.working, 1)):
+        return BatchedPrior(pack.denoiser, min(frames, int(spare // per_frame)))
+    usage = footprint(pack, config, size).with_gradient_at(share)
+    if spare >= usage.network_recomputed:
         return BatchedPrior(pack.denoiser, 0, recomputes=True)
-    if (most := most_frames(taken, free)) < 1:
+    if (max_frames := most_frames(usage, free)) < 1:
         raise ConfigError(
             "not even one frame fits into memory; lower config.size, or use dtype=torch.float16 on a GPU"
         )
     raise ConfigError(
         "{count} frames do not fit into memory together; give at most {most}, or use edit_file, which takes any length",
         count=frames,
-        most=most,
+        most=max_frames,
     )

@@ -1,6 +1,6 @@
 """Find the optical flow along which the aids share noise and gradients between frames.
 
-It is the flow of the scene, plus the own motion of what is sampled: water travels, flames rise, and an explosion expands.
+It is the flow of the scene, plus the effect's own motion: water travels, flames rise, and an explosion expands.
 """
 
 import numpy as np
@@ -37,7 +37,7 @@ def find_motion(
 
 
 def find_cuts(frames: np.ndarray) -> Tensor:
-    """Return whether each pair of neighbours belongs to two shots, ``[N - 1]``."""
+    """Return whether there is a cut between each pair of neighbouring frames, ``[N - 1]``."""
     camera = CameraPath()
     for frame in frames:
         camera.add(frame)
@@ -45,7 +45,7 @@ def find_cuts(frames: np.ndarray) -> Tensor:
 
 
 def add_own_motion(scene: FlowPairs, matte: Tensor, timeline: Timeline) -> FlowPairs:
-    """Add the drift of a surface to the scene's flow. A fire follows its matte instead, so an explosion expands with that."""
+    """Add the drift of a surface to the scene's flow. A fire follows its matte instead, and an explosion expands with it."""
     travel = TILE_SIDE * torch.from_numpy(timeline.sound.travel).diff(dim=0).float()
     seconds = per_frame(timeline.sound.durations[:-1] * timeline.pace[1:], matte)
     # the area, the centroid and the standard deviation of each frame's matte, in pixels
@@ -71,7 +71,7 @@ def add_own_motion(scene: FlowPairs, matte: Tensor, timeline: Timeline) -> FlowP
     # Flames speed up as they rise, and their foot stays on the ground.
     height = (12**0.5 * spread - 0.8 * offset)[1:, 1:].clamp_min(0)
     drift[:, 1:] -= (fire + 0.2 * explosion) * RISE_SPEED * seconds * height
-    # A fire from one side of the frame to the other stays on its ground while the camera pans.
+    # A fire that spans the frame's width keeps the scene's flow, so that it stays on the ground during a pan.
     is_narrow = (matte[1:, :, :, [0, -1]].amax((2, 3), keepdim=True) < 0.5).to(matte)
     follows = (explosion + fire * is_narrow) * (area[1:].minimum(area[:-1]) > 1)
     growth = torch.lerp(torch.ones_like(fire), (area[1:] / area[:-1]).sqrt(), explosion)

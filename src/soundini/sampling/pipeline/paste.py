@@ -13,11 +13,11 @@ from soundini.models.geometry import ramp
 from soundini.sampling.pipeline.finite import not_finite
 
 _HIDING_CHANGE = (0.08, 0.24)
-"""Local changes, as shares of the range, between which the detail of a flat area fades out."""
+"""The detail of a flat area fades out as its local change grows across this range, in fractions of black to white."""
 _FULL_SLOPE = 0.4
-"""Slope of an edit on its source from which detail is kept in full."""
+"""Minimum regression slope of the edit on its source for detail to be kept in full."""
 _FLAT_VARIANCE = 0.003
-"""Variance of the source, over its three channels on [-1, 1], below which an area counts as flat."""
+"""Variance of the source, over its three channels on [-1, 1], below which an area is treated as flat."""
 _SHARPENING = 0.6
 """Amount of the unsharp mask that makes up for interpolating and enlarging."""
 
@@ -83,7 +83,7 @@ def paste_change(
         gain: from :func:`detail_gain`.
 
     Raises:
-        NotFiniteError: the edit is not finite where the mask lets it through.
+        NotFiniteError: the edit is not finite somewhere inside the mask.
 
     Shape:
         ``frame`` and the result: ``uint8 [H, W, 3]``; ``edited``, ``source``: ``[3, h, w]``; ``gain``: ``[1, h, w]``.
@@ -114,7 +114,7 @@ def paste_change(
 
 
 def _local_mean(images: Tensor, side: int) -> Tensor:
-    """Average over squares, which end at the border. On a CPU, pooling takes several times as long."""
+    """Apply a box filter that is cropped at the border. On a CPU, ``avg_pool2d`` takes several times as long."""
 
     def total(x: Tensor) -> Tensor:
         x = F.pad(x, (side // 2,) * 4)

@@ -135,7 +135,7 @@ class SoundiniPipeline(BasePipeline):
         with network.checkpointing():
             x, losses = self._take_steps(steps, stages[-1].stop, callback_on_step_end)
 
-        # 3. Paste the region into the video. The grey weights of a mask count here, and nowhere else.
+        # 3. Paste the region into the video. Only this step uses the grey values of a mask.
         return SoundiniPipelineOutput(clip.paste(x, start), losses)
 
     def prepare_loss(self, source: Tensor, m: Tensor, z: Tensor, config: PipelineConfig) -> Loss:

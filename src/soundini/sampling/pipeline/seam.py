@@ -1,7 +1,7 @@
 """Continue sampling from one window of a long video to the next.
 
-Two windows share one frame, at their *seam*. The later window does not sample that frame again. It replays the noise, the
-x̂ and the gradient that the frame had at each step, and the aids carry them along the flow to the new frames.
+Two windows share one frame, at their *seam*. The later window does not sample that frame again. It replays the frame's noise,
+predicted clean image x̂ and gradient from each step, and these are propagated along the optical flow to the new frames.
 """
 
 from collections import deque
@@ -26,8 +26,8 @@ class Seam:
     """The recordings of a window's first and last frame, in float16, under names such as ``noise 3``. Jobs store them.
 
     Args:
-        first: what the window before has recorded. If it is empty, sampling starts anew.
-        last: what has been recorded so far, or None if no window can follow.
+        first: the previous window's recording of the shared frame. If it is empty, sampling starts anew.
+        last: the recording of this window's last frame so far, or None if no window can follow.
     """
 
     first: Mapping[str, np.ndarray] = field(default_factory=dict)
@@ -56,7 +56,7 @@ def until_accepted(
     seam: Seam,
     state: SamplingState | None = None,
 ) -> Iterator[SamplingStep]:
-    """Yield the steps of a loop. If a safety checker refuses its frames, sample anew, and yield only the last step of that.
+    """Yield the steps of a loop. If a safety checker rejects the frames, retry with a new seed, yielding only the last step.
 
     Args:
         attempt: runs the loop, given ``seed``, ``seam`` and ``state``.
@@ -66,5 +66,5 @@ def until_accepted(
             steps = attempt(seed=seed, seam=seam, state=state)
             yield from deque(steps, maxlen=1) if retry else steps
             return
-        # The seam is broken, because the window before would hand on most of the same noise.
+        # Drop the replayed frame, because it would reintroduce most of the same noise.
         seed, seam, state = stable_seed(seed), Seam(last=seam.last), None

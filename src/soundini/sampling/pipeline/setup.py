@@ -1,4 +1,4 @@
-"""Refuse the settings of a recipe that a pack's networks cannot follow, and apply the others to the networks."""
+"""Check that a pack's networks support the settings of a recipe, and configure the networks for them."""
 
 from soundini.config.recipe import Recipe
 from soundini.errors import ConfigError
@@ -9,14 +9,14 @@ from soundini.models.packs.pack import ModelPack
 
 
 def check_settings(pack: ModelPack, recipe: Recipe) -> None:
-    """Refuse settings that the prior does not read, and a text without a model for it."""
+    """Raise an error for settings that the prior does not support, or for a text prompt without a text encoder."""
     if recipe.guidance.words:
         _ = pack.text_space  # raises an error if CLIP is not installed
     check_prior(pack, recipe.sampling.cfg_scale, recipe.sampling.class_label)
 
 
 def check_prior(pack: ModelPack, cfg_scale: float, label: ClassLabel) -> None:
-    """Refuse a scale or a class that the prior does not read."""
+    """Raise an error for a classifier-free guidance scale or a class label that the prior does not support."""
     if cfg_scale != 1 and not pack.denoiser.reads_text:
         raise ConfigError(
             "the prior of {models} reads no text; leave sampling.cfg_scale out", models=pack.name

@@ -39,7 +39,7 @@ from soundini.sound.track.stems import with_own_ranges
 
 _PRESET = load_preset(PIPELINE)
 _MIN_OPENING_ONSET = 0.7
-"""Strength from which the very beginning of an explosion or of thunder counts as an onset."""
+"""Minimum strength for the first frame of an explosion or of thunder to be treated as an onset."""
 
 
 def hear_audio(
@@ -60,7 +60,7 @@ def hear_audio(
 
 
 def embed_audio(pack: ModelPack, config: PipelineConfig, sound: Sound, times: np.ndarray) -> Tensor:
-    """Embed the sound around some seconds with the encoder that ``config`` names, ``[len(times), D]``."""
+    """Embed the sound around each of ``times`` with the encoder that ``config`` names, ``[len(times), D]``."""
     pack = pack.with_sound_encoder(config.sound_encoder)
     if isinstance(joint := pack.joint, PhraseSpace):
         track = hear_audio(pack, config, sound, times)  # the classifier caches its result
@@ -79,7 +79,7 @@ def make_timeline(
     if z is None:
         z = as_targets(pack, embed_classes(track, pack.text_space), shown.by_frame)
     edges = 2 * track.aligned.times[0] * np.arange(len(rows) + 1)
-    # A frame shows the class of the frame in ``heard``, which is an earlier one during a pause.
+    # ``heard[i]`` is the frame whose class frame i shows: i itself, or an earlier frame during a pause.
     heard, strength, ages, push = rows, track.strength, None, None
     if config.natural_motion:
         heard, times = last_heard(strength), edges[:-1]

@@ -21,27 +21,27 @@ from soundini.sampling.pipeline.tunings import Refinement, Tuning
 FINE_SCALE = 1.8
 """Sides of the second stage, relative to those of the first."""
 _FINE_STEPS = 0.43
-"""Its number of steps, likewise."""
+"""Number of steps of the second stage, relative to the first."""
 _FINE_NOISE = 0.56
-"""Its first noise level, likewise."""
+"""Initial noise level of the second stage, relative to the first."""
 _FINE_ZOOM = 0.7
-"""Factor on the part of the region that each of its views shows to CLIP."""
+"""Factor on the size of the random crops that CLIP sees in the second stage."""
 _MIN_STEPS_OF_TWO_STAGES = 6
 _GUIDED_UNTIL = 0.32
-"""Share of its first timestep below which a single stage is not guided. The small variance there hides the gradient."""
+"""Guidance of a single stage stops below this fraction of its first timestep, where the small variance mutes the gradient."""
 _MIN_GUIDED_ABAR = 5e-4
-"""Below this ᾱ only DDPM is guided. The other kinds of step divide the guidance by its root."""
+"""Below this ᾱ only DDPM is guided. The other kinds of step divide the guidance by √ᾱ."""
 _CLIP_PATCH_PIXELS = 32
 _PRESET_STEPS = load_preset(PIPELINE).sampling.steps
 
 # The unit of these costs is the time in which one pixel passes CLIP in float32.
 BFLOAT16_COST = 0.3
 _CLIP_WEIGHTS_COST = 25_000
-"""Reading CLIP's weights, once in each step."""
+"""Fixed cost per guided step, for reading CLIP's weights from memory."""
 _PRIOR_COST = 5.4
-"""One pixel in a U-Net of ten million weights."""
+"""Cost per pixel of a U-Net with ten million weights."""
 _SLIM_PRIOR_COST = 0.6
-"""One pixel in the slim prior, with the warps of the aids."""
+"""Cost per pixel of our small prior, including the optical-flow warps around it."""
 
 
 @dataclass(frozen=True)
@@ -67,7 +67,7 @@ class PipelineStage:
         return self.first + len(self.steps)
 
     def step_costs(self, frames: int, guided: int, pack: ModelPack) -> np.ndarray:
-        """Estimate the time of each step, in pixels that pass CLIP both ways. A backward pass takes as long as a forward one.
+        """Estimate the time of each step. The unit is one pixel's forward and backward pass through CLIP, which cost the same.
 
         Args:
             guided: the number of frames whose gradient a step computes.
@@ -129,7 +129,7 @@ def _plan_two_stages(
 def plan_refinements(
     prior: Prior, config: PipelineConfig, size: tuple[int, int], refinements: Sequence[Refinement]
 ) -> list[PipelineStage]:
-    """Plan the stages of a tuning that has its own."""
+    """Plan the stages for a tuning that defines custom ones."""
     ends = config.num_inference_steps * np.cumsum([0, *(each.steps for each in refinements)])
     stages: list[PipelineStage] = []
     for each, count in zip(refinements, np.diff(ends.round()).astype(int).tolist(), strict=True):
@@ -151,7 +151,7 @@ def plan_refinements(
 
 
 def with_steps_for(tuning: Tuning, config: PipelineConfig) -> PipelineConfig:
-    """Give a tuning its own number of steps, if the settings still have that of the preset."""
+    """Scale the number of steps by the tuning's factor, unless it was changed from the preset's."""
     if config.second_stage and config.num_inference_steps == _PRESET_STEPS:
         return config.replace(num_inference_steps=tuning.step_factor * _PRESET_STEPS)
     return config
@@ -174,8 +174,8 @@ def _choose_timesteps(prior: Prior, count: int, level: float, last_level: float)
         return prior.timesteps(count, *prior.schedule.span(level, last_level))[::-1]
     start, last = cosine.span(level, last_level)
     wanted = (cosine.abar(last + t) for t in respace(start - last, min(count, start - last)))
-    offered = prior.timesteps(total, total)
-    return sorted({prior.schedule.nearest(abar, offered) for abar in wanted}, reverse=True)
+    available = prior.timesteps(total, total)
+    return sorted({prior.schedule.nearest(abar, available) for abar in wanted}, reverse=True)
 
 
 def _zoom_views(config: PipelineConfig, zoom: float) -> PipelineConfig:

@@ -26,17 +26,17 @@ from soundini.sampling.pipeline.timeline import Timeline, per_channel, per_frame
 _SOURCE_CONTRAST = 0.3
 """Share of the source's contrast that a tinted region keeps."""
 _BLOTCH_SIZE = 0.035
-"""As a share of the longer side."""
+"""Blur radius of the blotches, as a fraction of the longer side."""
 _BLOTCH_CONTRAST = 0.26
 _AMBIENT_LIGHT = 0.6
-"""Share of the broad sampled light that an overlay shows."""
+"""Fraction of the sampled low-frequency light that an overlay shows."""
 _BLACK_LEVEL = -0.88
 """The darkest value in water and clouds."""
 _STORM_LIGHT_RGB = (0.74, 0.78, 0.83)
 """Share of their own light that figures keep in a storm over a whole frame. The storm's tint would veil a face."""
 _BOLT_BRIGHTNESS = 1.1
 _BOLT_WIDTH = 0.006
-"""As a share of the crop's side."""
+"""Width of a bolt, as a fraction of the crop's side."""
 
 
 @dataclass(frozen=True)
@@ -48,8 +48,8 @@ class Start:
         frames: the clean frames to which the first noise is added.
         matte: the opacity of the edit, before the weights of the user's mask, ``[N, 1, h, w]``.
         is_overlay: whether the edit is a layer over a whole frame, which shows through it.
-        heat: like ``matte``, the field by which flames are keyed, or None if there are none.
-        streaks: like ``matte``, the white from which each stage samples lightning.
+        heat: the map by which flames are keyed, 1 in their core, or None if there are none. It has the shape of ``matte``.
+        streaks: the white lines that each stage adds to its start images to seed lightning, in the shape of ``matte``.
         pan: how far the scene has moved (right, down) in sides of the crop, ``[N, 2]``. It is None without water.
     """
 
@@ -138,7 +138,7 @@ class Start:
         return sampled.lerp(grey, per_frame(timeline.mix("desaturation"), grey))
 
     def _overlay(self, sampled: Tensor, figures: Tensor) -> Tensor:
-        """Lay what was sampled over the tinted scene. Figures take little but its light, since its shapes would dissolve them."""
+        """Lay the sample over the tinted scene. Figures get mainly its light, since its shapes would dissolve them."""
         source, change = self.source, sampled - self.frames
         figures = ramp(soften(resized(figures, self.size).to(source), 0.015), 0.05, 0.6)
         ambient, scene = soften(change, 0.1), source - source.mean((2, 3), keepdim=True)
@@ -167,7 +167,7 @@ def prepare_start(
 
     Args:
         edges: 1 for each side of the crop (left, right, top, bottom) that lies inside the frame, and so ends the region.
-        is_overlay: whether the shapes of the source stay. By default they do in a whole frame.
+        is_overlay: whether the shapes of the source stay visible. By default they do if the region is the whole frame.
         bolts: where lightning strikes in some frames, as a share of the crop's width. By default that is random.
         pan: see :class:`Start`. By default the scene stands still.
     """

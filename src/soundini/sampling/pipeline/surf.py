@@ -17,12 +17,12 @@ from soundini.sound.hearing.table import MOTIONS
 _FOAM_RGB = (0.72, 0.84, 0.88)
 """In [-1, 1]. The prior takes a neutral white for sand."""
 PERSPECTIVE = 0.6
-"""Share by which water is larger and faster at the lower edge of its region than in the middle, and smaller at the upper."""
+"""Relative change in the scale and speed of water from the middle of its region to the lower (+) and the upper (-) edge."""
 _RING_SECONDS = 0.8
-"""Time in which a ring fades to a third."""
+"""Time constant of a ring's exponential decay."""
 _RING_CONTRAST = 0.5
 _RING_HEIGHT_TO_WIDTH = 0.36
-# These are in sides of the region.
+# These lengths are fractions of the region's side.
 _BREAKER_DISTANCE = 0.31
 _RING_WAVELENGTH = 0.06
 _RING_GROWTH_PER_SECOND = 0.36

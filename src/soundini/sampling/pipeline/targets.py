@@ -30,11 +30,11 @@ from soundini.sound.track.names import mentions, no_classes
 _ENCODER_SECONDS = 3.0
 """Length of the sound around a frame that a published encoder gets, unless ``sound.window`` says otherwise."""
 _PASSAGE_BONUS = 0.3
-"""Probability that the class of a passage gets in addition at each moment. It decides where nothing like it is heard."""
+"""Probability added to the passage's own class at each moment. It decides where no similar class is heard."""
 _GUESS_SECONDS = 0.5
 """Time between the classifier's guesses from which the phrases of a frame are mixed."""
-_SHARE_STEPS = 16
-"""Steps to which the shares of classes are rounded, so that a steady sound has a steady target."""
+_SHARE_LEVELS = 16
+"""Number of levels to which class shares are quantised, so that a steady sound has a steady target."""
 _LAND_PHRASES = (
     "trees",
     "houses in a village",
@@ -64,7 +64,7 @@ _CLASS_OF_LOOK = {"flames": "Explosion", "clouds": "Thunderstorm"}
 
 
 def choose_looks(track: SoundTrack, pack: ModelPack, words: str) -> ShownLooks:
-    """Choose the row of the table that each frame shows. Words, and sounds without classes, get the nearest look."""
+    """Choose the look of each frame from the table. A text prompt, or a sound without classes, gets the nearest look."""
     if track.table and not words:
         changes_at_once = pack.has_looks and not pack.samples_materials  # others change smoothly
         shares = track.chosen_classes.shares if changes_at_once else class_shares(track)
@@ -83,12 +83,12 @@ def embed_moments(track: SoundTrack, pack: ModelPack, words: str = "") -> Tensor
     if words or not isinstance(pack.joint, PhraseSpace):
         return embed_passages(track, pack, words)
     if isinstance(pack.joint, HeadSpace):
-        return _use_trained_encoder(track, pack.joint, pack.looks)
+        return _embed_by_trained_encoder(track, pack.joint, pack.looks)
     return embed_track(_mix_similar_classes(track, pack), pack.joint)
 
 
 def embed_passages(track: SoundTrack, pack: ModelPack, words: str) -> Tensor:
-    """Embed the passage of each frame, ``[T, D]``, or else the user's words if there are any."""
+    """Embed the passage of each frame, ``[T, D]``. If the user gave a text prompt, embed that instead."""
     if words:
         space = pack.text_space
         embed = pack.looks.embed_words(words) if pack.has_looks else space.embed_text([words])
@@ -130,7 +130,7 @@ def embed_track(track: SoundTrack, joint: JointSpace, *, inside: bool = False) -
     return embed_samples(joint, waveform, times, window)
 
 
-def _use_trained_encoder(track: SoundTrack, joint: HeadSpace, looks: Looks) -> Tensor:
+def _embed_by_trained_encoder(track: SoundTrack, joint: HeadSpace, looks: Looks) -> Tensor:
     """Embed the sound by our trained encoder, which is also given the class of each passage.
 
     Where the user has set ``heard_as`` or written a row of the table, the phrases of that class are embedded instead.
@@ -154,7 +154,7 @@ def _mix_similar_classes(track: SoundTrack, pack: ModelPack) -> SoundTrack:
     if track.is_labelled or not (track.table and isinstance(ear, Ear)):
         return track
     waveform, times, window = aligned.for_network(ear.sample_rate, ear.window_seconds)
-    # The median drops a guess of one moment, and the mean of three medians smooths the rest.
+    # The median removes single outliers, and the mean of three medians smooths the rest.
     times, rows = np.unique(np.round(4 * times) / 4, return_inverse=True)
     around = (times + _GUESS_SECONDS * np.arange(-2, 3)[:, None]).ravel()
     heard = ear(waveform, around, window or _GUESS_SECONDS).reshape(5, len(times), -1)
@@ -165,7 +165,7 @@ def _mix_similar_classes(track: SoundTrack, pack: ModelPack) -> SoundTrack:
     families = np.array([_family_of(name, row) for name, row in track.table.items()])
     local *= families == families[chosen.shares.argmax(1), None]
     local += _PASSAGE_BONUS * chosen.shares
-    shares = np.round(_SHARE_STEPS * local / local.max(1, keepdims=True))
+    shares = np.round(_SHARE_LEVELS * local / local.max(1, keepdims=True))
     mixed = Classes(chosen.names, shares / shares.sum(1, keepdims=True))
     return replace(track, chosen_classes=mixed)
 
@@ -204,7 +204,7 @@ def as_targets(pack: ModelPack, embeds: Tensor, shown: Iterable[Look]) -> Tensor
 def cool_explosions(pack: ModelPack, targets: Tensor, sound: Dynamics) -> Tensor:
     """Move the targets of an explosion from a fireball to smoke as it cools.
 
-    What the user's words, a table or an encoder add to the shipped look of an explosion is kept.
+    Any offset from the built-in look of an explosion is kept, whether it comes from a prompt, a user's table or an encoder.
     """
     hot = cold = targets
     if pack.has_looks:
@@ -221,7 +221,7 @@ def cool_explosions(pack: ModelPack, targets: Tensor, sound: Dynamics) -> Tensor
 
 
 def _shares_of(classes: Classes, known: tuple[str, ...]) -> np.ndarray:
-    """Return the shares of the classes that a joint space knows. All others count as having no effect."""
+    """Return the shares of the classes that a joint space knows. All others are added to ``NO_EFFECT``."""
     shares = np.zeros((len(classes.shares), len(known)), np.float32)
     for name, column in zip(classes.names, classes.shares.T, strict=True):
         if (counted_as := name if name in known else NO_EFFECT) in known:

@@ -24,19 +24,19 @@ from soundini.sound.track.dynamics import STRIKING, Dynamics
 from soundini.sound.track.push import PACE
 
 TILE_SIDE = 1.5
-"""The unit of length in which a look gives its velocity, in sides of the region."""
+"""The unit of length in which a look gives its velocity, relative to the region's side."""
 _FLAME_SIZES = (0.6, 1, 1.3)
 """Factors on the size of flames at a force of −1, 0 and 1."""
 _FIRE_PACE_SHARE = 0.55
-"""Share of the sound's change in speed that flames take. The speed of a filmed campfire varies by less than a factor of 2."""
+"""Fraction of the sound-driven speed change that applies to flames. A filmed campfire varies by less than a factor of 2."""
 _STORM_PHRASE = "dark storm clouds with lightning"
 _CLOUDS_PHRASE = "heavy dark grey rain clouds"
 _AWAY_FROM_BOLT = 0.25
 """How far the target of clouds moves away from that of a bolt. CLIP would add lasting bolts to any dark sky."""
 _BOLT_SECONDS = 0.13
-"""Time after an onset of thunder in which frames show its bolt."""
+"""Duration of a bolt after an onset of thunder."""
 _MAX_BOLT_FRAME_SECONDS = 1 / 3
-"""A frame that lasts longer shows no bolt."""
+"""Maximum duration of a frame that may show a bolt."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -46,13 +46,13 @@ class Timeline:
     Args:
         frames: their numbers in the video, on which the noise depends.
         targets: the embeddings that guide the frames, ``[N, D]``.
-        colours: from which they start, ``[N, 3]`` in [-1, 1].
+        colours: the colours from which sampling starts, ``[N, 3]`` in [-1, 1].
         levels: how much of its region the edit fills, from 0 to 1.
         shares: the weight of each of :data:`TUNINGS`. They add up to 1 in each frame.
         is_onset: whether a frame is the first after an onset of an explosion or of thunder.
         flashes: the brightness of lightning, from 0 to 1.
         pace: the factor on the speed at which the noise is renewed.
-        prompts: what each frame shows in words, if the prior reads any.
+        prompts: what each frame shows in words, for a text-conditioned prior.
         is_corrected: whether the sampled colours are corrected, see ``correct_colours``.
     """
 
@@ -72,7 +72,7 @@ class Timeline:
     def of(
         cls, sound: Dynamics, frames: np.ndarray, z: Tensor, pack: ModelPack, config: PipelineConfig
     ) -> Timeline:
-        """Read the looks of a sound. Without aids, all frames have one tuning, and their targets are the embeddings ``z``."""
+        """Build the timeline of a sound. Without our heuristics, all frames have one tuning, and ``z`` as their targets."""
         tunings, targets = tunings_of(sound, config), z.cpu().clone()
         if rows := np.flatnonzero(tunings == "explosion").tolist():
             targets[rows] = cool_explosions(pack, targets[rows], sound[rows])
@@ -145,7 +145,7 @@ class Timeline:
         return replace(self, sound=sound, shares=shares, **arrays)
 
     def loop_inputs_only(self) -> Timeline:
-        """Blank all that the denoising loop does not read, such as the loudness, so that a stored sample ignores it."""
+        """Zero the fields that the denoising loop does not read, such as the loudness, so that the cache key ignores them."""
         blank = np.zeros(len(self.frames))
         blanks = {each.name: blank for each in fields(Dynamics)}
         sound = replace(self.sound, **blanks | {"durations": self.sound.durations, "push": None})

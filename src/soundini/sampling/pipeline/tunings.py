@@ -1,4 +1,4 @@
-"""Sampling settings for each kind of picture. A *picture* is what is shown for a sound, such as a sea or a fire.
+"""Sampling settings for each kind of effect, such as water or fire.
 
 The table of sounds gives each class a *treatment*, which selects one of :data:`TUNINGS`. ``stages.py`` and ``aids.py``
 read the tunings.
@@ -18,11 +18,11 @@ class Refinement(NamedTuple):
     """One stage of sampling whose gradient passes through the U-Net. Its values are relative to the pipeline's settings.
 
     Args:
-        steps: its share of all steps.
+        steps: the stage's fraction of all steps.
         guided: the share of its steps that are guided.
         levels: its first and its last noise level.
         gain: factor on the gradient, for frames with a side of 100 pixels.
-        scale: its sides, as a share of the final ones.
+        scale: its resolution, relative to the final one.
         views: factor on the number of the crops that CLIP sees.
         view_side: factor on their side in pixels.
         zoom: factor on the part of the region that each crop shows.
@@ -40,12 +40,12 @@ class Refinement(NamedTuple):
 
 @dataclass(frozen=True)
 class Tuning:
-    """How the pictures of one treatment are sampled.
+    """The sampling settings of one treatment.
 
     Args:
         noise_seconds: time in which the correlation of the noise between frames falls to 1/e.
         gradient_seconds: standard deviation of the Gaussian over which frames share a gradient.
-        unguided_seconds: length of the frames that lie between two whose gradient a step computes.
+        unguided_seconds: time between two frames that get a gradient in the same step, not counting those frames.
         flow_gain: factor on λ_flow, if L_flow acts directly on x̂.
         detail_gain: factor on the guidance of the second stage.
         ripple_noise: standard deviation of the noise that the second stage adds to x̂.
@@ -53,10 +53,10 @@ class Tuning:
         desaturation: share of its saturation that the result loses. The prior paints water and skies too blue.
         start_desaturation: the same for the start image. The prior takes a flat turquoise for a view under water.
         emphasis: how far the target moves away from what the embeddings of all photographs have in common.
-        stages: replace the usual two stages.
-        step_factor: on the number of steps, unless the user has set it.
-        size_factor: on the sides of the last stage.
-        stride_factor: on the time between the sampled frames of a file.
+        stages: custom stages that replace the usual two.
+        step_factor: factor on the number of steps, unless the user has set it.
+        size_factor: factor on the sides of the last stage.
+        stride_factor: factor on the time between keyframes, in edits of files.
     """
 
     noise_seconds: float = 4.0

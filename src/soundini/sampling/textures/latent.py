@@ -31,11 +31,11 @@ from soundini.sampling.textures.prior import MaterialDecoder
 GUIDANCE_GAIN = 25.0
 """Standard deviations by which guidance moves the predicted noise."""
 _MAX_DEVIATIONS = 4.0
-"""Limit for the gradient of a latent's cell."""
+"""Maximum gradient of one latent element, in standard deviations."""
 _SWATCH_SHARPNESS = 130.0
 """Inverse temperature of the softmax that mixes the starting colour from a few swatches."""
 _SWATCH_SHARE = 0.75
-"""Share of that colour in the first latent. The swatches are more vivid than most materials."""
+"""Weight of that colour in the initial latent. The swatches are more vivid than most materials."""
 
 
 def choose_timesteps(prior: Prior, recipe: Recipe) -> list[int]:
@@ -114,10 +114,10 @@ def _texture_terms(pack: ModelPack, inputs: WindowInputs, recipe: Recipe) -> Ite
 def _paste_tiles(
     tiles: Tensor, inputs: WindowInputs, generator: torch.Generator
 ) -> tuple[Tensor, Tensor]:
-    """Repeat each tile over its frame. Return the frames with it in their masks, and the repeated tiles alone, for CLIP.
+    """Repeat each tile over its frame. Return the frames with the tiles pasted into their masks, and the tiles alone for CLIP.
 
     Args:
-        generator: shifts the tiles at random, so that in time CLIP sees all of them.
+        generator: shifts the tiles at random, so that over the steps CLIP sees every part of them.
     """
     height, width = inputs.source.shape[-2:]
     side = round(math.sqrt(height * width))
@@ -132,7 +132,7 @@ def _choose_colours(
 ) -> Tensor | float:
     """Return the latents of the colours to start from, which L_SG chooses among a few swatches.
 
-    Its gradient alone would end in the nearest minimum, and make every second fire blue.
+    Gradient descent alone would end in the nearest local minimum, and make every second fire blue.
     """
     if not recipe.guidance.lambda_target:
         return 0.0

@@ -1,6 +1,6 @@
 """The prior of textures: a latent of unit Gaussian noise, whose exact denoiser needs no training, and its decoder.
 
-The latent is a pyramid of *levels* from fine to coarse. Two more cells set the mean colour (``tint``), and how the colour
+The latent is a pyramid of *levels* from fine to coarse. Two more regions of it set the mean colour (``tint``), and how the colour
 changes with the brightness (``toning``). :mod:`soundini.rendering.materials.texture` defines the layout.
 """
 
@@ -20,10 +20,10 @@ from soundini.sampling.pipeline.timeline import per_channel
 
 _SWATCH_BRIGHTNESS = (-0.9, 0.0, 1.3)
 _SWATCH_COLOURS = ((0.0, 0.0), (1.7, 0.0), (-1.2, -0.5), (0.4, -1.7), (0.6, 2.0))
-"""Along the colour axes: grey, orange, blue, green and pink."""
+"""Grey, orange, blue, green and pink, as (warmth, magenta)."""
 _SWATCH_TONING = 0.5
 _SWATCH_NOISE = 4.0
-"""Standard deviation of the noise in a swatch. CLIP makes little of a flat colour."""
+"""Standard deviation of the noise in a swatch. CLIP responds poorly to a flat colour."""
 
 
 class _UnitGaussian(nn.Module):
@@ -95,18 +95,18 @@ class MaterialDecoder:
         return latents.to(device), self(mottled.to(device))
 
     def equalise(self, gradient: Tensor) -> Tensor:
-        """Give each channel of each level a gradient of unit size. CLIP's own has almost no coarse structure."""
-        equal = torch.zeros_like(gradient)
+        """Normalise the gradient of each channel of each level. CLIP's raw gradient has almost no coarse structure."""
+        normalised = torch.zeros_like(gradient)
         *levels, tint, toning = ((..., y, x) for y, x in cells(self.side))
-        for cell in levels:
-            equal[cell] = gradient[cell] / _rms(gradient[cell], (2, 3))
-        for cell in (tint, toning):
-            equal[cell] = gradient[cell] / _rms(gradient[cell], (1, 2, 3))
-        return equal
+        for part in levels:
+            normalised[part] = gradient[part] / _rms(gradient[part], (2, 3))
+        for part in (tint, toning):
+            normalised[part] = gradient[part] / _rms(gradient[part], (1, 2, 3))
+        return normalised
 
 
 def _colours_of(field: Tensor) -> Tensor:
-    """Turn a field along the colour axes into red, green and blue in [0, 1]."""
+    """Convert (brightness, warmth, magenta) to RGB in [0, 1]."""
     brightness, warmth, magenta = field.split(1, 1)
     chroma = torch.cat([warmth, magenta - texture.GREEN * magenta * torch.tanh(3 * magenta)], 1)
     vivid = chroma.square().sum(1, keepdim=True) / texture.MAX_CHROMA**2

@@ -39,9 +39,9 @@ from soundini.sound.track.align import AlignedSound
 from soundini.sound.track.hearing import SoundTrack
 
 _MAX_VIEWS = 64
-"""Limit of ``guidance.augment.views``."""
+"""Maximum of ``guidance.augment.views``."""
 _SAME_TARGET_LIKENESS = 0.6
-"""Likeness above which two targets call for the same tile."""
+"""Minimum cosine similarity for two targets to share a texture."""
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
@@ -100,13 +100,13 @@ class TextureSampler(Sampler):
         return np.full(steps, entry.pictures * views.views * side**2)
 
     def made_of(self, latent: np.ndarray) -> dict[str, Material]:
-        """Return the materials, all with one texture that was sampled before."""
+        """Build all wanted materials from one previously sampled texture, each with its own finish."""
         texture = Texture(latent)
         return {name: Material(texture, finish) for name, (_, finish) in self.wanted.items()}
 
     @cached_property
     def new_materials(self) -> dict[int, list[str]]:
-        """The materials that show first in each window, by its index."""
+        """The materials that first appear in each window, by the window's index."""
         first: dict[str, int] = {}
         for window in self.windows:
             for name in self.course[window.start : window.stop].names if window.box else ():
@@ -156,7 +156,7 @@ def plan_textures(
     """Choose the materials of a sound, or of the words that replace it, and plan to sample and to paint them.
 
     An object turns into the substance that the table names for the sound, and a surface shows the sound itself. Only keyframes
-    can add a new material, so that a sound that wavers does not get many.
+    can add a new material, which limits their number if the classification fluctuates.
     """
     looks, words = pack.looks, recipe.guidance.words
     embeds, shown = embed_passages(track, pack, words), choose_looks(track, pack, words)

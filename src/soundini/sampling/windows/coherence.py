@@ -40,7 +40,7 @@ class WarpSums:
 
 
 def warp_sums(source: Tensor, edited: Tensor, pairs: FlowPairs, mask: Tensor) -> WarpSums:
-    """Measure both videos by the flow of the source, inside the mask. Pairs without a visible pixel there do not count.
+    """Measure both videos by the flow of the source, inside the mask. Pairs without a visible pixel there are skipped.
 
     Shape:
         ``source``, ``edited``: ``[T, 3, H, W]`` in [-1, 1]; ``mask``: ``[T, 1, H, W]``; ``pairs``: of ``T - 1`` pairs.

@@ -1,4 +1,4 @@
-"""Keep the full-size frames of a window in little memory while the window is sampled."""
+"""Buffer the full-size frames of a window compactly while the window is sampled."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -28,7 +28,7 @@ class HeldFrames(Sequence[Frame]):
         self._count += 1
 
     def releasing(self, rendered: Iterator[Frame]) -> Iterator[Frame]:
-        """Yield the edited frames, and free each original as its edit is taken."""
+        """Yield the edited frames, and free each original when its edit is yielded."""
         for i, frame in enumerate(rendered):
             del self._frames[i]
             yield frame

@@ -12,9 +12,9 @@ from soundini.method.warp import inside, warp
 from soundini.models.flow.smoothing import smooth_flow
 
 _UNCOVERED_WEIGHT = 1e-3
-"""Weight of a keyframe where it shows nothing. It only counts where the other shows nothing either."""
+"""Weight of a warped keyframe where it has no data. It only matters where the other keyframe has none either."""
 _MAX_DETAIL_GAIN = 1.5
-"""A mix of two unrelated images needs the root of 2."""
+"""Maximum gain on detail after a cross-fade. An even mix of two unrelated images needs √2."""
 _FEATHER = 0.02
 """Width over which one keyframe takes over where the other ends, as a share of the longer side."""
 _DETAIL_BLURS = (0.005, 0.02)
@@ -28,14 +28,14 @@ def frames_between(
     motion: FlowPairs,
     flow: FlowEstimator,
 ) -> Iterator[tuple[int, Tensor]]:
-    """Yield the index and the image ``[3, H, W]`` of each frame that is no keyframe.
+    """Yield the index and the image ``[3, H, W]`` of each frame that is not a keyframe.
 
     Args:
         keyframes: ``[K, 4, H, W]``: the colour, and 1 where it was sampled.
         rows: the index of each keyframe among all frames.
-        onsets: the keyframes that must not show before their time. The frames before one come from the earlier keyframe alone.
+        onsets: the keyframes that must not show early. The frames before an onset are warped from the earlier keyframe alone.
         motion: the flow between all frames.
-        flow: estimates how the keyframes have moved beyond ``motion``.
+        flow: estimates the motion between keyframes that ``motion`` does not explain.
     """
     layers, count = keyframes.split(1), len(motion) + 1
     contrasts = torch.stack([*map(_contrast, _detail_bands(keyframes[:, :3]))])

@@ -58,7 +58,6 @@ class Window:
 
     @property
     def sampled_rows(self) -> list[int]:
-        """The rows of the frames that are sampled."""
         return [self.start + i for i in self.sampled]
 
 
@@ -72,8 +71,8 @@ class PlanEntry:
         rows: the frames that it samples, without one that it shares with its predecessor.
         pictures: the number of images that it samples.
         predecessor: the position in the plan of the entry that it continues, which is the one before.
-        noise_level: at which sampling starts, for a dry run; 1 stands for that of the recipe.
-        settings: those that differ from the recipe, as arguments of its ``replace``.
+        noise_level: the initial noise level, which a dry run prints; 1 stands for that of the recipe.
+        settings: overrides of the recipe, as keyword arguments of ``Recipe.replace``.
         is_draft: whether it only samples an image that the next entry builds on, and edits no frame.
         fades_in: whether its frames cross-fade from the sound before.
     """
@@ -100,7 +99,7 @@ class PlanEntry:
 
 
 def split_frames(count: int, most: int) -> list[tuple[int, int]]:
-    """Cut sampled frames into windows ``(start, stop)`` of nearly equal length, each of which shares one with the next."""
+    """Split ``count`` keyframes into nearly equal windows ``(start, stop)`` of up to ``most``, which overlap by one keyframe."""
     number = max(1, -(-(count - 1) // (most - 1)))
     edges = [round(i * (count - 1) / number) for i in range(number + 1)]
     return [(a, b + 1) for a, b in pairwise(edges)]
@@ -126,7 +125,7 @@ def within_shots(
 
 
 def stride_at(config: WindowConfig, frame_rate: float) -> int:
-    """Return the most frames from one that is sampled to the next."""
+    """Return the maximum distance between keyframes, in frames."""
     if not config.rate:
         return config.stride
     return max(1, round(min(frame_rate / config.rate, config.stride)))
@@ -138,7 +137,7 @@ def spread_keyframes(
     """Choose keyframes from ``first`` to ``stop - 1``: both ends, the onsets, and others that leave gaps of at most a stride.
 
     Args:
-        stride: one for all frames, or one for each if their durations differ.
+        stride: the maximum gap, either one for all frames or one per frame if their durations differ.
     """
     rows, steps = [first], 1 / np.resize(stride, stop)
     for a, b in pairwise(sorted({first, stop - 1, *(i for i in onsets if first < i < stop)})):

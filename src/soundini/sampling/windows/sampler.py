@@ -35,7 +35,7 @@ from soundini.sampling.windows.stored_sample import StoredSample
 _PIXELS_BETWEEN_TRIMS = 50_000_000
 """Edited pixels between two calls of :func:`return_memory`. A call after every small window would be slow."""
 _LARGE_SAMPLE_VALUES = 2_000_000
-"""From this size of a sample, memory is also returned after each step. Such tensors leave wide gaps in the heap."""
+"""Memory is also released after each step for samples with more values than this. Such tensors fragment the heap."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -46,7 +46,7 @@ class WindowTask:
         shared: how many of the first frames the entry before has edited.
         inherited: the state that its predecessor has handed on, or None.
         outgoing: the last state of the sound before, for an entry that fades in.
-        stored: what a resumed job holds of this entry.
+        stored: this entry's saved state or result, in a resumed job.
     """
 
     entry: PlanEntry
@@ -94,8 +94,8 @@ class Sampler(ABC):
         cues: the time, the shot and the state of the sound at each frame.
         embeds: the target of each frame, ``[T, D]``.
         frame_size: height and width of the frames.
-        bounds: of the mask in each frame. They and ``windows`` are set by :meth:`planned`.
-        stored_plan: the plan with which a job began. It takes the place of a new one.
+        bounds: the bounding box of the mask in each frame. :meth:`planned` sets these and ``windows``.
+        stored_plan: the plan with which a resumed job began. It is used instead of making a new one.
         terms: a user's guidance terms, in addition to the recipe's.
     """
 
@@ -132,23 +132,23 @@ class Sampler(ABC):
 
     @abstractmethod
     def at_strength(self, strength: np.ndarray) -> Self:
-        """Return the sampler of the same frames for a sound of another strength and without onsets, for an estimate."""
+        """Return a copy for a sound with another strength per frame and without onsets. It is used for time estimates."""
 
     def cache_of(self, entry: PlanEntry, inputs: WindowInputs) -> StoredSample | None:
-        """Return where an entry's result is kept for later edits, or None if it is not kept."""
+        """Return the disk cache for an entry's result, or None if the result is not cached."""
         return None
 
     def guided_of(self, frames: int, row: int) -> int:
-        """Return how many of the sampled frames of a window at some row need their gradient in one step."""
+        """Return how many of a window's ``frames`` keyframes need a gradient in one step, if the window starts at ``row``."""
         return frames
 
     def gradient_share(self, entry: PlanEntry) -> float:
-        """Return the share of a window's pixels at which the gradient passes the network."""
+        """Return the area at which the gradient passes through the network, as a fraction of the window's final size."""
         return 1.0
 
     @cached_property
     def stride(self) -> int:
-        """Most frames from one that is sampled to the next."""
+        """The maximum distance between keyframes, in frames."""
         return self.recipe.window.stride
 
     @property
@@ -158,7 +158,7 @@ class Sampler(ABC):
 
     @property
     def is_storable(self) -> bool:
-        """Whether weight files and settings determine its results. A program's own objects may compute anything."""
+        """Whether results may be cached: weight files and settings determine them. A caller's own objects may do anything."""
         pack = self.pack
         modules = (type(each).__module__ for each in (pack.denoiser, pack.joint, pack.flow))
         is_ours = all(name.startswith("soundini.") for name in modules)
@@ -175,7 +175,7 @@ class Sampler(ABC):
         return replace(changed, windows=changed.split())
 
     def select(self, frames: list[int]) -> Self:
-        """Return the sampler of some rows, for a preview. Each is a window by itself, with the crop that it has in the whole."""
+        """Return a sampler for some rows, for a preview. Each row is its own window, with the same crop as in the full edit."""
         boxes = [
             next((w.box for w in self.windows if w.box and w.start <= i < w.stop), None)
             for i in frames
@@ -218,7 +218,7 @@ class Sampler(ABC):
 
     @property
     def evaluations(self) -> int:
-        """Passes of one frame through the network. An image that serves a whole window counts once."""
+        """The total number of single-image passes through the network."""
         images = method_of(self.recipe).images
         return sum(self.steps_of(each) * images(each.pictures) for each in self.plan)
 
@@ -237,15 +237,15 @@ class Sampler(ABC):
             if entry.predecessor is None:
                 inherited, outgoing = None, inherited
             if entry.kind != "copy":
-                held = HeldFrames()
+                buffered = HeldFrames()
                 for _ in range(max(len(window), len(overlap))):
-                    held.append(*(yield from take(chain(ready, stream), 1)))
+                    buffered.append(*(yield from take(chain(ready, stream), 1)))
                 shared = max(0, edited_until - window.start)
-                task = WindowTask(entry, held, shared, inherited, outgoing, runner.load(index))
+                task = WindowTask(entry, buffered, shared, inherited, outgoing, runner.load(index))
                 renderer = self.renderer(task)
                 finished = yield from runner.finish(index, renderer)
                 rendered, inherited = renderer.composite(finished)
-                ready = held.releasing(iter(rendered))
+                ready = buffered.releasing(iter(rendered))
                 edited_until = edited_until if entry.is_draft else window.stop
                 del task, renderer, rendered  # they hold full-size frames
             stop = following.window.start if following else window.stop
@@ -313,9 +313,9 @@ class _LoopRunner:
             state, taken = SamplingState(running.index, x), running.index
         for step in check_steps(sampler.denoise(inputs, sampler.recipe_of(entry), state)):
             if isinstance(step, FitStep):
-                yield FitStepDone(number, step.index + 1, step.total, _read_back(step.losses))
+                yield FitStepDone(number, step.index + 1, step.total, _to_floats(step.losses))
                 continue
-            x, losses, taken = step.x, _read_back(step.diagnostics) or losses, taken + 1
+            x, losses, taken = step.x, _to_floats(step.diagnostics) or losses, taken + 1
             if x.numel() > _LARGE_SAMPLE_VALUES:
                 return_memory()
             if resumes and self.store is not None:
@@ -338,14 +338,14 @@ class _LoopRunner:
 
     @cached_property
     def _lags(self) -> list[float]:
-        """By how many steps each count of steps overstates the work done, since some steps are quicker than others."""
+        """For each number of finished steps, by how many steps it overstates the work done, since steps differ in cost."""
         work = np.cumsum(np.concatenate([[0], *map(self.sampler.step_costs, self.sampler.plan)]))
         return (np.arange(len(work)) - work / work[-1] * (len(work) - 1)).tolist()
 
 
 @dataclass(eq=False)
 class _Preview:
-    """``StepDone.in_scene``. It expires with the next step and pickles as None, so that a kept event holds no frames."""
+    """The callback ``StepDone.in_scene``. It expires with the next step and pickles as None, so old events hold no frames."""
 
     render: Callable[[], tuple[int, np.ndarray]] | None
 
@@ -363,7 +363,7 @@ def to_bytes(image: Tensor) -> np.ndarray:
     return ((image.clamp(-1, 1) + 1) * 127.5).byte().permute(1, 2, 0).cpu().numpy()
 
 
-def _read_back(losses: Mapping[str, Tensor]) -> dict[str, float]:
+def _to_floats(losses: Mapping[str, Tensor]) -> dict[str, float]:
     """Read the losses of a step from the device, all at once."""
     values = torch.stack([*losses.values()]).tolist() if losses else []
     return dict(zip(losses, values, strict=True))

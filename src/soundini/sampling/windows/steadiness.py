@@ -33,7 +33,7 @@ class SeamMeter:
     """Compares the change of an edit across the borders of windows with that elsewhere.
 
     What the edit adds to frame i is c_i = edited_i - source_i. A pair's change is the mean of |c_i - c_(i-1)| over the channels
-    and the pixels of the region, weighted by the mean of both masks. The figure is the mean over the pairs across borders
+    and the pixels of the region, weighted by the mean of both masks. The result is the mean over the pairs across borders
     divided by the mean over all others: 1 where a border changes no more than the rest. Pairs that show no edit in either frame
     are left out.
 
@@ -48,10 +48,10 @@ class SeamMeter:
         self._before: tuple[np.ndarray, np.ndarray] | None = None
 
     def add(self, index: int, source: np.ndarray, edited: np.ndarray, mask: np.ndarray) -> None:
-        """Add the next finished frame, by its number in the edited part.
+        """Add the next finished frame, given its index in the edited part.
 
         Shape:
-            ``source``, ``edited``: ``uint8 [H, W, 3]``, native; ``mask``: ``[H, W]`` in [0, 1].
+            ``source``, ``edited``: ``uint8 [H, W, 3]`` at full resolution; ``mask``: ``[H, W]`` in [0, 1].
         """
         change = change_of(source, edited)
         mask = measured(mask)

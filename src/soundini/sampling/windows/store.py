@@ -40,7 +40,7 @@ class RunningWindow:
 
 
 class WindowStore(Protocol):
-    """Remembers windows by their number, and returns exactly what it was given, or None."""
+    """Storage for windows, keyed by number. ``load`` returns exactly what was saved, or None."""
 
     def load(self, number: int) -> FinishedWindow | RunningWindow | None: ...
 
@@ -51,16 +51,16 @@ class WindowStore(Protocol):
 
 @dataclass
 class Progress:
-    """What the passes of a running edit share, so that their steps count as those of one.
+    """The progress of a running edit, shared by all its passes so that they report one total.
 
     Args:
-        total: steps of all passes.
-        steps: those that are done.
+        total: the number of steps in all passes.
+        steps: the number of finished steps.
         seconds: wall time of sampling, or else of drawing.
-        losses: of each pass, by the number of its first window.
-        lags: of each pass, by how many steps its finished work lags behind its count of steps.
-        sampled: the names of the losses that have acted, on a ``frame`` and on a ``tile``.
-        sample_files: where the result of each window is kept for later edits, if it is.
+        losses: the latest losses of each pass, keyed by the number of its first window.
+        lags: for each pass, by how many steps its step count overstates the work done, since steps differ in cost.
+        sampled: the names of the losses that have had an effect, keyed by what they saw: ``frame`` or ``tile``.
+        sample_files: the cache file of each window's result, or None where it is not cached.
     """
 
     store: WindowStore | None

@@ -14,22 +14,22 @@ def models_of(pack: ModelPack) -> object:
     """Return values that identify the networks of a pack and their precision, for a hash."""
     prior = pack.denoiser
     weights = next(prior.parameters())
-    device = weights.device  # unlike that of the pack, it has one spelling
+    device = weights.device  # canonical, whereas the pack's may be cuda or cuda:0
     autocast = torch.is_autocast_enabled(device.type) and torch.get_autocast_dtype(device.type)
     types = getattr(prior, "autocast", None), weights.dtype, autocast
-    # A program may have trained the prior since it was read.
+    # A caller may have fine-tuned the prior since it was loaded.
     sums = torch.stack([each.sum(dtype=torch.float32) for each in prior.parameters()])
     prediction = prior.prediction_type, prior.schedule.alphas_cumprod
     return pack.name, pack.weight_hashes(), sums, pack.flow.name, device, types, prediction
 
 
 class StoredSample:
-    """The result of a window, under a hash of its models and of all that its loop is given.
+    """The cache entry of one window's result, keyed by a hash of the models and of all inputs of the denoising loop.
 
-    How the work is divided to fit into memory is no part of that, because it only changes the rounding.
+    Batch sizes and other memory settings are not part of the key, because they only change the rounding.
 
     Args:
-        video: the file whose pixels it holds. It then counts towards that clip's share of the store, and is forgotten with it.
+        video: the source file, if the sample contains its pixels. The entry then uses that clip's quota, and is deleted with it.
     """
 
     def __init__(self, pack: ModelPack, *given: object, video: Path | None = None) -> None:

@@ -1,1 +1,1 @@
-"""What is heard in a recording, and what that means for each frame. This needs no torch."""
+"""Classify a recording, and derive the level, class and onsets of each video frame from it, without torch."""

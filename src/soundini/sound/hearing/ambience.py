@@ -8,9 +8,9 @@ import numpy as np
 from soundini.sound.hearing.table import Kinds
 
 AMBIENCES = ("night", "birds", "Frog", "fire", "rain", "river", "sea")
-"""Kinds of sound that recorder noise is not mistaken for. The classifier hears such noise as wind, a fan or white noise."""
-FAINTER = 20.0
-"""Decibels by which an ambience may lie below the level at which any other sound counts as noise."""
+"""Kinds of sound that the classifier never reports for recorder noise, which it takes for wind, a fan or white noise."""
+AMBIENCE_MARGIN_DB = 20.0
+"""Decibels by which the noise threshold is lowered for an ambience."""
 _MIN_PROBABILITY = 0.6
 
 

@@ -9,15 +9,15 @@ import numpy as np
 from soundini.sound.hearing.mel import MelConfig, mel_spectrogram
 
 BANDS = MelConfig(n_mels=24, f_min=-100.0, norm=None)
-"""Bands whose powers add up to that of the sound. The first begins below 0 Hz, so that it holds the deepest rumble too."""
+"""Mel bands whose powers sum to the total power. The first begins below 0 Hz, so that it includes the deepest rumble."""
 STEP = BANDS.hop_length / BANDS.sample_rate
-"""Seconds from one step to the next."""
+"""Seconds per time step."""
 PAUSE_STEPS = 3
-"""Steps over which powers are averaged. A pause between words lasts at least that long: 70 ms."""
+"""Length of the moving average over the powers. It matches the shortest pause between words, 70 ms."""
 
 
 def band_powers(waveform: np.ndarray) -> np.ndarray:
-    """Compute the powers ``[bands, steps]`` of a mono waveform at the ear's rate. None of them is 0."""
+    """Compute the strictly positive powers ``[bands, steps]`` of a mono waveform at 44.1 kHz."""
     return cv2.blur(mel_spectrogram(waveform, BANDS), (PAUSE_STEPS, 1)).clip(1e-9)
 
 

@@ -21,17 +21,17 @@ WEIGHTS = {
 }
 """Weight of each of the :func:`cues_of_change`, as ``bench/hearing_borders.py`` fits them."""
 _CHANGE_BIAS = 1.0
-"""Log odds that are added, because a missed change is worse than a false one."""
+"""Bias on the log odds, because a missed change is worse than a false one."""
 _IMPOSSIBLE_LOG_ODDS = -100.0
 _MIN_PASSAGE_SECONDS = 0.6
 _CUT_STEPS = round(0.2 / STEP)
-"""Steps on either side of a border in which a hard cut shows."""
+"""Time steps on either side of a border that are compared to detect a hard cut."""
 _COMPARED_STEPS = round(3 / STEP)
 _MAX_FADE_SECONDS = 1.6
 _MIN_FADE_COSINE = 0.35
-"""Between the features of the middle of a crossfade and those of its neighbours."""
+"""Minimum cosine similarity between the features of a crossfade and the sum of its neighbours' features."""
 _MAX_FADE_EXCESS_DB = 1.0
-"""Mean distance of the spectrum of a crossfade from the range that its neighbours span."""
+"""Maximum mean distance of a crossfade's spectrum from the range between its neighbours' spectra."""
 
 
 def evidence_of_change(windows: Windows, kinds: Kinds, before: Span, after: Span) -> float:
@@ -47,11 +47,11 @@ def may_change(kinds: Kinds, before: Span, after: Span) -> bool:
 
 
 def cues_of_change(windows: Windows, kinds: Kinds, before: Span, after: Span) -> dict[str, float]:
-    """Measure how two neighbours differ.
+    """Compute the inputs of the logistic model for two neighbouring spans.
 
-    ``likeness`` compares their features, ``overlap`` their guesses and ``balance`` their lengths. ``jump`` is how the shape of
-    the spectrum changes at the border, and ``unrest`` how it varies anyway. ``pause`` counts the bels by which one is quieter,
-    after the first bel. Crickets are no pause, however quiet they are.
+    ``likeness`` compares their features, ``overlap`` their class probabilities and ``balance`` their lengths. ``jump`` is the
+    change of spectral shape at the border, and ``unrest`` the variation within a span. ``pause`` is the level difference beyond
+    10 dB, in units of 10 dB. It is 0 if the quieter span is a night ambience, such as crickets.
     """
     old, new = (
         windows.decibels[before.steps][-_COMPARED_STEPS:],
@@ -75,7 +75,7 @@ def cues_of_change(windows: Windows, kinds: Kinds, before: Span, after: Span) ->
 
 
 def is_crossfade(windows: Windows, before: Span, middle: Span, after: Span) -> bool:
-    """Return whether a short passage lies between its neighbours, both in its features and in every band."""
+    """Return whether a short passage is a blend of its neighbours, both in its features and in every band."""
     both = before.features + after.features
     is_unlike = middle.features @ both < _MIN_FADE_COSINE * np.linalg.norm(both)
     if middle.seconds > _MAX_FADE_SECONDS or is_unlike:

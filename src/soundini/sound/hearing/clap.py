@@ -23,7 +23,7 @@ WINDOW_SECONDS = 5.0
 """Length of the sound that is scored at once, as in ESC-50."""
 HOP_SECONDS = 1.0
 SHARPNESS = 3.0
-"""Exponent of the scores, which share a total of 1 among many similar classes."""
+"""Exponent that sharpens CLAP's probabilities, which are spread thinly over many similar classes."""
 SPEECH_WEIGHT = 0.4
 """Factor on the scores of classes without an effect, so that speech hides no other sound."""
 _MIN_PROBABILITY = 1e-6

@@ -1,7 +1,7 @@
 """Tell fire, water and weather apart by their temporal texture: surf swells, rain ticks, and a river does neither.
 
-The main classifier hears one second at a time. This small second network reads the *course* of a sound: statistics of how its
-spectrogram changes over two to eight seconds. A *column* is one time step of the spectrogram, 10 ms.
+The main classifier hears one second at a time. This small second network reads the *course* of a sound, meaning its temporal
+statistics over two to eight seconds of the spectrogram. A *column* is one time step of the spectrogram, 10 ms.
 """
 
 from dataclasses import replace
@@ -20,17 +20,16 @@ COURSE_FILE = Path(__file__).with_name("course.safetensors")
 NATURE = ("fire", "explosion", "thunderstorm", "rain", "sea", "river", "gust", "underwater")
 """The effects that the network tells apart. Its last output stands for any other sound."""
 SHORTEST, LONGEST = 2 * COLUMN_RATE, 8 * COLUMN_RATE
-"""The fewest and the most columns that are classified at once."""
+"""Minimum and maximum number of columns that are classified at once."""
 _SMOOTHING_COLUMNS = (3, 9, 27, 81, 243)
-"""Columns over which the spectrogram is smoothed. What lies between two of these is described on its own."""
+"""Box filter widths of a temporal pyramid. The difference between each two consecutive levels gets its own statistics."""
 _BANDS_IN_GROUP = 8
-"""Bands that are described together."""
 _WEIGHT = 0.5
-"""Weight of this network's logits beside those of the main classifier."""
+"""Weight of this network's logits relative to the main classifier's."""
 
 
 def describe_course(columns: np.ndarray) -> np.ndarray:
-    """Compute the shape of a spectrogram ``[columns, BANDS]``, and the moments of its motion at each scale of time."""
+    """Compute the features of a spectrogram ``[columns, BANDS]``: its mean spectrum, and its moments at each time scale."""
     magnitudes = columns.astype(np.float32)
     finer = np.log(magnitudes + np.float32(1e-3 * np.median(magnitudes.max(1)) + 1e-9))
     shape = finer.mean(0).reshape(-1, _BANDS_IN_GROUP // 2).mean(1)
@@ -42,7 +41,7 @@ def describe_course(columns: np.ndarray) -> np.ndarray:
 
 
 def _moments(motion: np.ndarray) -> list[np.ndarray]:
-    """Compute the moments of the motion that neighbouring bands share (a raindrop), and of each band's own (a bubble)."""
+    """Compute the moments of the fluctuation common to neighbouring bands (raindrops), and of each band's residual (bubbles)."""
     common = cv2.resize(motion, None, fx=1 / _BANDS_IN_GROUP, fy=1, interpolation=cv2.INTER_AREA)
     residual = motion - cv2.blur(motion, (_BANDS_IN_GROUP - 1, 1))
     overall = common[:, 1:-2].mean(1, keepdims=True)
@@ -64,7 +63,7 @@ def _moments(motion: np.ndarray) -> list[np.ndarray]:
 
 
 def course_logits(columns: np.ndarray) -> np.ndarray:
-    """Return the logits of :data:`NATURE` and of any other sound. The louder parts of a long sound count more."""
+    """Return the logits of :data:`NATURE` and of any other sound. A long sound is averaged over parts, weighted by loudness."""
     parts, weights = np.array_split(columns, -(-len(columns) // LONGEST)), _weights()
     described = np.stack([describe_course(part) for part in parts])
     hidden = (described @ weights["hidden.weight"].T + weights["hidden.bias"]).clip(0)
@@ -72,8 +71,8 @@ def course_logits(columns: np.ndarray) -> np.ndarray:
     return np.average(logits, 0, [part.mean(dtype=np.float32) + 1e-9 for part in parts])
 
 
-def named_by_course(windows: Windows, span: Span) -> Span:
-    """Reweight the class probabilities of a span by its course, if the span is long enough. Muted windows are left out."""
+def course_weighted(windows: Windows, span: Span) -> Span:
+    """Reweight a span's class probabilities with this network, if the span is long enough. Muted windows are left out."""
     rows = np.arange(span.first * STEP_COLUMNS, span.stop * STEP_COLUMNS)
     rows = rows[np.interp(rows / COLUMN_RATE, windows.times, windows.power) > 0]
     if len(rows) < SHORTEST:

@@ -31,7 +31,7 @@ from soundini.sound.hearing.spectra import (
     network_input,
 )
 from soundini.sound.hearing.table import Kinds, read_table
-from soundini.sound.hearing.talk import goes_on_under_talk, with_both_guesses, without_words
+from soundini.sound.hearing.talk import blend_scores, has_sound_under_speech, without_words
 from soundini.sound.hearing.windows import (
     HOP,
     HOP_COLUMNS,
@@ -44,26 +44,26 @@ from soundini.sound.hearing.windows import (
 
 EAR_FILE = Path(__file__).with_name("ear.safetensors")
 CONTEXT_SECONDS = 120.0
-"""Length of the sound around a moment that is listened to. A passage is decided from all of it that lies in there."""
+"""Seconds of sound that are analysed around a moment. A passage is classified from its whole extent within this context."""
 OUTPUTS = ("logits", "features", "scores")
-"""The linear layers that read the hidden one, named after the fields of :class:`~soundini.sound.hearing.windows.Windows`."""
+"""The network's linear output heads, named after the fields of :class:`~soundini.sound.hearing.windows.Windows`."""
 _CHUNK_COLUMNS = 40 * HOP_COLUMNS
-"""Columns that are analysed at once, which limits the memory."""
+"""Spectrogram columns computed per chunk, to limit memory."""
 _BATCH_WINDOWS = 40
-"""Windows that are heard at once, for the same reason."""
+"""Windows classified per batch, to limit memory."""
 _CACHED_SOUNDS = 8
 _MARGIN_COLUMNS = 2
-"""Columns at the ends of a chunk that would hear its padding."""
+"""Overlap at both ends of a chunk, in columns. They are discarded, since the zero padding affects them."""
 _FADE_SECONDS = 0.2
-"""Seconds in which the shares of one passage turn into those of the next."""
+"""Length of the crossfade between the class probabilities of consecutive passages."""
 
 
 class Ear:
     """A :class:`~soundini.sound.hearing.listener.Listener` for classes of AudioSet. The gain of a sound makes no difference.
 
     Attributes:
-        table: what each class looks like, in the order of :attr:`classes`.
-        speech_logit: logit of ``Speech`` from which somebody speaks.
+        table: what is shown for each class, in the order of :attr:`classes`.
+        speech_logit: threshold on the logit of ``Speech`` for detecting a voice.
     """
 
     sample_rate = RATE
@@ -94,7 +94,7 @@ class Ear:
         return self.shares_at(waveform, times, window_seconds).astype(np.float32)
 
     def cached_tags(self, waveform: np.ndarray) -> Windows:
-        """Classify a waveform, unless it is one of the last few."""
+        """Classify each window of a waveform. The results for the last few waveforms are cached."""
         key = len(waveform), zlib.crc32(np.ascontiguousarray(waveform).data)
         if (tags := dict(self._cache.copy()).get(key)) is None:
             tags = self.tag_waveform(waveform)
@@ -102,7 +102,7 @@ class Ear:
         return tags
 
     def likeliest_effects(self, tags: Windows) -> np.ndarray:
-        """Name the effect of the passage of each window."""
+        """Return, for each window, the likeliest effect of the passage that contains it."""
         names, columns = np.unique(self.effects, return_inverse=True)
         return names[(self.shares(tags) @ np.eye(len(names))[columns]).argmax(1)]
 
@@ -120,15 +120,15 @@ class Ear:
         if not (speaks := mixed.logits[:, speech] > self.speech_logit).any():
             return mixed
         beneath = self._tag_columns(without_words(mixed.columns, mixed.in_columns(speaks)), mixed)
-        goes_on = mixed.in_columns(goes_on_under_talk(mixed, beneath, speaks))[:, None]
+        goes_on = mixed.in_columns(has_sound_under_speech(mixed, beneath, speaks))[:, None]
         if not goes_on.any():
             return mixed
         heard = self._tag_columns(np.where(goes_on, beneath.columns, mixed.columns), beneath)
         heard.logits[:, speech] = mixed.logits[:, speech]
-        return with_both_guesses(mixed, heard)
+        return blend_scores(mixed, heard)
 
     def speaks_at(self, waveform: np.ndarray, times: np.ndarray) -> np.ndarray:
-        """Return whether somebody speaks at each of some seconds."""
+        """Return whether somebody speaks at each of the given times, in seconds."""
         tags = self._tag_columns(_spectrogram(waveform))
         logits = tags.logits[:, self.classes.index("Speech")]
         return np.interp(times, tags.times, logits) > self.speech_logit
@@ -137,7 +137,7 @@ class Ear:
         return divide(tags, Kinds.of(self.table))
 
     def shares(self, tags: Windows) -> np.ndarray:
-        """Return the shares of the classes in the passage of each window, without the short events over it."""
+        """Return, for each window, the class probabilities of its passage, ignoring short events such as bangs."""
         passages = self.divide(tags).passages
         return np.array([each.shares for each in passages])[_span_indices(passages, tags.times)]
 
@@ -155,14 +155,14 @@ class Ear:
         return interpolated(times, np.ravel(ends), np.repeat([x.shares for x in spans], 2, 0))
 
     def also_heard(self, waveform: np.ndarray, times: np.ndarray) -> np.ndarray:
-        """Return the shares of a second sound at some times, ``[T, classes]``. They are 0 where there is only one."""
+        """Return the class probabilities of the background sound at the given times, ``[T, classes]``; 0 where there is none."""
         shares = np.zeros((len(times), len(self.classes)), np.float32)
         for each in self.divide(self.cached_tags(waveform)).background:
             shares[(times >= each.first * STEP) & (times < each.stop * STEP)] = each.shares
         return shares
 
     def features_at(self, waveform: np.ndarray, times: np.ndarray, reach: float) -> np.ndarray:
-        """Average the features for some seconds on either side of each time, but never across a change of sound: ``[T, F]``."""
+        """Average the features within ``reach`` seconds of each time, but never across a change of sound: ``[T, F]``."""
         tags = self.cached_tags(waveform)
         spans = self.divide(tags).foreground
         numbers = _span_indices(spans, times)

@@ -16,10 +16,10 @@ from soundini.sound.hearing.table import Kinds
 from soundini.sound.hearing.windows import STEP, STEP_COLUMNS, Span, Windows
 
 BANGS = ("explosion", "impact", "fireworks", "shatter")
-"""Kinds that are the main sound while they last. Any other event leaves that to its ambience."""
+"""Kinds of event that become the main sound while they last. During any other event, the ambience stays the main sound."""
 STORM = ("rain", "thunderstorm")
 RUSHING = (*STORM, "sea", "river", "gust")
-"""Kinds that fill all bands, so that they mask what a short sound is."""
+"""Kinds of broadband noise, which mask short sounds and make them hard to classify."""
 _SWELLING = ("sea", "gust")
 _TAPS = ("Tick-tock", "Clicking", "Drip", "Walk, footsteps")
 """Soft sounds for which a bang is mistaken when an ambience masks its tail."""
@@ -27,49 +27,49 @@ _MASKED = (*_TAPS, "rain", "sea", "river", "gust", "fire", "underwater")
 """Sounds for which a bang is mistaken in a :data:`RUSHING` ambience."""
 
 _AMBIENCE_STEPS = round(1.0 / STEP)
-"""Length of the ambience that an event needs beside it."""
+"""Minimum length of the ambience before or after an event."""
 _MIN_EVENT_STEPS, _MAX_EVENT_STEPS = round(0.8 / STEP), round(3.0 / STEP)
 _CUT_OFF_STEPS = round(1.5 / STEP)
-"""An event that begins so close to the end of a recording need not die away."""
+"""An event that begins within this many steps of the recording's end need not die away."""
 _LEAD_STEPS = 2
-"""An event begins so long before its onset, so that it has faded in there."""
+"""Steps by which an event starts before its onset, so that its fade-in is complete at the onset."""
 _ATTACK_STEPS = 5
 _CONTEXT_STEPS = round(8 / STEP)
 
 _TAIL_DECAY = 4.0
-"""Factor by which the power falls from one half of a bang's own tail to the other."""
+"""Power ratio between the two halves of a stretch above which it is a bang's decaying tail, not an ambience."""
 _LEAD_IN_POWER = 0.25
-"""Fraction of the calmest power of an ambience below which the ambience has not yet begun."""
+"""Threshold for the quiet lead-in of a recording, as a fraction of the ambience's lowest power."""
 _ABRUPT_DB = 5.0
-"""Mean rise of the bands of an abrupt event within 10 ms."""
+"""Minimum rise within 10 ms, averaged over the bands, for an event to be abrupt."""
 _RISE_DB = (6.0, 28.0)
-"""Range by which an event exceeds its ambience. Beneath a louder event there is only the noise of a room."""
+"""Minimum and maximum level of an event above its ambience. Above the maximum, the ambience is only room noise."""
 _OUTSTANDING_POWER = 5.0
-"""Factor by which an event exceeds most of its context. A wave or a footstep does not."""
+"""Minimum power ratio of an event to most of the surrounding sound. Waves and footsteps stay below it."""
 _PAUSE_POWER = 0.01
-"""Fraction of the power around an event below which its ambience pauses."""
+"""Threshold for pauses in the ambience, as a fraction of the power around an event."""
 _END_POWER = 2.5
-"""Multiple of the power of the ambience below which an event is over."""
+"""An event ends when the power falls below this multiple of the ambience's power."""
 _ONSET_POWER = 0.2
-"""Fraction of its highest power that an event reaches at once. A chirp before a bang is not its beginning."""
+"""Minimum power at the onset, as a fraction of the event's peak, so that a chirp before a bang is not taken for its onset."""
 _MAX_DIP_DB = 2.0
-"""Mean fall of the bands below the ambience, beyond which the ambience has stopped."""
+"""Maximum mean drop of the bands below the ambience's floor. A larger drop means that the ambience has stopped."""
 
 _SAME_COSINE, _MIN_SHARE_GAIN = 0.6, 0.1
-"""A burst whose features have a higher cosine with the ambience, and whose kind gains less, is a part of the ambience."""
+"""A burst differs from the ambience if their feature cosine is below the first value, or its kind gains more than the second."""
 _MIN_EVENT_SHARE = 0.4
 _BANG_ODDS, _SWELL_ODDS, _MASKED_ODDS = 25.0, 8.0, 400.0
-"""Factors on the share of bangs: in any burst, in a slow rise of surf or wind, and in an abrupt burst that is masked."""
+"""Factors on the probability of bangs: by default, in a slow rise of surf or wind, and in an abrupt burst that is masked."""
 _AMBIENT_SHARE = 0.005
-"""Share in the ambience from which a class counts less in the event, where the ambience is heard too."""
+"""A class with this probability in the ambience has its weight in the event halved, since the event includes the ambience."""
 _MIN_THUNDER_SHARE = 0.1
 _IDENTIFIED_SHARE = 0.3
-"""Share from which any other guess, such as a cough, shows that an event is not masked."""
+"""Minimum probability of an unrelated kind, such as a cough, for an event to be treated as recognised rather than masked."""
 
 
 @dataclass(frozen=True)
 class Event:
-    """A sound, and the ambience that goes on beneath it, over the same steps."""
+    """A short sound, and the ambience that continues beneath it. Both spans cover the same steps."""
 
     sound: Span
     ambience: Span
@@ -77,7 +77,7 @@ class Event:
 
 
 def find_events(windows: Windows, kinds: Kinds) -> Iterator[Event]:
-    """Yield the loud sounds beside which another sound goes on, in order. Thunder belongs to its rain."""
+    """Yield the short, loud sounds over a continuing ambience, in order. Thunder over rain is not a separate event."""
     for first, stop in _bursts(windows, kinds):
         sound = windows.span(first, stop)
         ambience = _ambience(windows, first, stop)
@@ -110,7 +110,7 @@ def find_events(windows: Windows, kinds: Kinds) -> Iterator[Event]:
 
 
 def _ambience(windows: Windows, first: int, stop: int) -> Span:
-    """Hear what goes on before an event, or after its tail if the sound begins with it."""
+    """Classify the sound before an event, or the sound after its tail if the recording begins with the event."""
     if first >= _AMBIENCE_STEPS:
         return windows.span(max(0, first - _MAX_EVENT_STEPS), first)
     end = min(stop + _AMBIENCE_STEPS + _MAX_EVENT_STEPS, len(windows.spectra))
@@ -118,7 +118,7 @@ def _ambience(windows: Windows, first: int, stop: int) -> Span:
 
 
 def _is_abrupt(windows: Windows, first: int) -> bool:
-    """Return whether most bands rise within a hundredth of a second, as they do in no wave or gust."""
+    """Return whether most bands rise sharply within 10 ms, which never happens in a wave or a gust."""
     columns = windows.columns[first * STEP_COLUMNS :][
         : (_LEAD_STEPS + _ATTACK_STEPS) * STEP_COLUMNS
     ]
@@ -127,7 +127,7 @@ def _is_abrupt(windows: Windows, first: int) -> bool:
 
 
 def _thunders(windows: Windows, first: int, stop: int, kinds: Kinds) -> bool:
-    """Return whether the ear prefers thunder to every bang in a burst, over an ambience that does not rumble itself."""
+    """Return whether thunder is likelier than every bang in a burst, over an ambience that is not broadband noise."""
     if kinds.likeliest(_ambience(windows, first, stop).shares) in RUSHING:
         return False
     totals = dict(zip(kinds.names, kinds.totals(windows.span(first, stop).shares), strict=True))
@@ -135,7 +135,7 @@ def _thunders(windows: Windows, first: int, stop: int, kinds: Kinds) -> bool:
 
 
 def _thunders_by_night(windows: Windows, first: int, stop: int, kinds: Kinds) -> bool:
-    """Return whether thunder follows crickets. Their night goes on even if they fall silent."""
+    """Return whether thunder follows a night ambience, such as crickets. The night is kept even if they fall silent."""
     is_night = kinds.likeliest(_ambience(windows, first, stop).shares) == "night"
     return is_night and _thunders(windows, first, stop, kinds)
 
@@ -148,7 +148,7 @@ def _is_unidentified(sound: Span, kinds: Kinds) -> bool:
 def _bursts(windows: Windows, kinds: Kinds) -> Iterator[tuple[int, int]]:
     """Yield the first step and the end of each sudden rise of the power that dies away again, while no band falls.
 
-    In the first second of a sound, the ambience is also measured after the rise. Only thunder may roll on.
+    In the first second of a recording, the ambience is also measured after the rise. Only thunder need not die away.
     """
     power, decibels, stop = windows.spectra.sum(1), windows.decibels, 0
     for onset in np.flatnonzero(power[2:] > 3 * power[:-2]) + 2:
@@ -178,7 +178,7 @@ def _bursts(windows: Windows, kinds: Kinds) -> Iterator[tuple[int, int]]:
         end = end or min(first + _MAX_EVENT_STEPS, len(power))
         if not is_brief and (is_early or not _thunders(windows, first, end, kinds)):
             continue
-        # Surf ebbs, so its floor is that of a whole wave.
+        # Surf ebbs, so the floor is measured over the length of a whole wave.
         wave = after if is_early else slice(max(0, first - _CONTEXT_STEPS // 2), first)
         floor = np.quantile(decibels[wave], 0.15, 0)
         later = decibels[first:end], decibels[end : end + _AMBIENCE_STEPS]
@@ -195,12 +195,12 @@ def _is_only_tail(power: np.ndarray) -> bool:
 
 
 def _is_lead_in(before: np.ndarray, after: np.ndarray) -> bool:
-    """Return whether it is far quieter before a rise than in the ambience after it, so that the recording only begins there."""
+    """Return whether a rise is only the start of the recording: far quieter before it than the ambience after it."""
     return np.median(before) < _LEAD_IN_POWER * np.quantile(after, 0.15)
 
 
 def _end_of(power: np.ndarray, first: int, calm: float) -> int | None:
-    """Return the step from which an event is over. The end of the sound may cut it off."""
+    """Return the step at which an event has decayed or the recording cuts it off, or None if it lasts too long."""
     ends = range(
         first + _MIN_EVENT_STEPS, min(first + _MAX_EVENT_STEPS, len(power) - _ATTACK_STEPS)
     )
@@ -212,7 +212,7 @@ def _end_of(power: np.ndarray, first: int, calm: float) -> int | None:
 
 
 def _stands_out(windows: Windows, first: int, stop: int) -> bool:
-    """Return whether an event is far louder than most of what is around it. An abrupt one need not top the crests of surf."""
+    """Return whether an event is far louder than most of its surroundings. The threshold is lower for an abrupt event."""
     power, quantile = windows.spectra.sum(1), 0.6 if _is_abrupt(windows, first) else 0.75
     around = np.append(
         power[max(0, first - _CONTEXT_STEPS) : first], power[stop : stop + _CONTEXT_STEPS]

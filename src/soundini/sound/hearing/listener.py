@@ -21,12 +21,12 @@ class Listener(Protocol):
 
     @property
     def sample_rate(self) -> int:
-        """The rate in Hz that waveforms must have."""
+        """The required sample rate of waveforms, in Hz."""
         ...
 
     @property
     def window_seconds(self) -> float:
-        """Default length of the sound on which one moment depends."""
+        """Default length of the context that is used to classify one moment."""
         ...
 
     def __call__(
@@ -36,9 +36,9 @@ class Listener(Protocol):
 
         Args:
             waveform: the whole clip, mono. Its level is not normalised, because loudness matters.
-            times: seconds from the start of ``waveform``. Times outside it count as its nearer end.
-            window_seconds: length of the sound on which one moment depends. By default it ends where the class
-                changes; a window of a given length is not cut.
+            times: seconds from the start of ``waveform``. They are clamped to its duration.
+            window_seconds: length of the context that is used to classify one moment. By default the context ends where
+                the class changes; an explicit length ignores such changes.
 
         Shape:
             ``waveform``: ``[samples]``; ``times``: ``[T]``; returns ``[T, classes]``.

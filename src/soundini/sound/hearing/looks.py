@@ -1,4 +1,4 @@
-"""Classify *looks*, and follow their motion through the frames of an edit.
+"""Define the generic *looks*, test their properties, and integrate their motion over the frames of an edit.
 
 A look describes what is shown for a sound, such as waves on the ground: its phrases, its place in the scene, its motion, and
 its *treatment*, which selects how it is sampled and composited. A language model wrote :data:`LOOKS`.
@@ -59,7 +59,7 @@ LOOKS = {
     "drops": Look(("raindrops on a window",), (), MOTIONS["trickle"], treatment="other"),
     "mist": Look(("fog", "smoke", "a dust storm"), (), MOTIONS["waft"], treatment="soft"),
 }
-"""The looks of texts and of the embeddings of published sound encoders, by the name under which a command reports them."""
+"""The looks to which text prompts and third-party sound embeddings are matched, keyed by the name that commands print."""
 _STANDING_MOTIONS = tuple(MOTIONS[name] for name in ("blaze", "rise", "waft", "pour"))
 
 
@@ -97,9 +97,9 @@ class Flowing:
     """The motion of a material in one frame.
 
     Args:
-        travel: distance that it has moved (right, down), in tiles.
-        ripple: amplitude of the waves that stir it, in tiles.
-        phase: cycles that these waves have run.
+        travel: distance moved so far (right, down), in texture tiles.
+        ripple: amplitude of the ripples that distort the texture, in tiles.
+        phase: phase of the ripples, in cycles.
     """
 
     travel: tuple[float, float] = (0.0, 0.0)
@@ -109,7 +109,7 @@ class Flowing:
 
 @dataclass(frozen=True, eq=False)
 class ShownLooks:
-    """Some looks by name, and the share of each in ``T`` frames, ``[T, looks]``."""
+    """Looks by name, and the weight (share) of each in ``T`` frames, ``[T, looks]``."""
 
     looks: Mapping[str, Look]
     shares: np.ndarray
@@ -119,11 +119,11 @@ class ShownLooks:
 
     @property
     def by_frame(self) -> np.ndarray:
-        """The look that each frame has most of."""
+        """The look with the largest weight in each frame."""
         return np.array(list(self.looks.values()), object)[self.shares.argmax(1)]
 
     def main_look(self, strength: np.ndarray) -> str:
-        """Name the look that the frames have most of, each counting by its strength. Talk counts if there is nothing else."""
+        """Name the dominant look, weighting each frame by its strength. Speech can only win if it dominates every frame."""
         totals = (strength + 1e-6) @ self.shares
         is_talk = np.array([look.kind == NO_EFFECT for look in self.looks.values()])
         if not is_talk[self.shares.argmax(1)].all():
@@ -137,7 +137,7 @@ class ShownLooks:
             times: time of each frame in seconds.
             speed: factor on all motion.
         """
-        # Squared, so that a trace of another look does not set a still one adrift.
+        # Squared, so that a small weight of a moving look does not make a still look drift.
         shares = normalised(self.shares.astype(float) ** 2)
         motions = [look.motion for look in self.looks.values()]
         right, down, ripple, frequency = (shares @ [(*m.velocity, *m.ripple) for m in motions]).T

@@ -90,7 +90,7 @@ def mel_spectrogram(waveform: np.ndarray, config: MelConfig) -> np.ndarray:
 
 
 def _frames(waveform: np.ndarray, start: int, count: int, config: MelConfig) -> np.ndarray:
-    """Cut the frames ``[count, n_fft]`` of the columns from ``start`` on, without a padded copy of the whole waveform."""
+    """Cut ``count`` FFT frames of ``n_fft`` samples, beginning at frame ``start``, without padding the whole waveform."""
     first = start * config.hop_length - config.n_fft // 2
     length = (count - 1) * config.hop_length + config.n_fft
     samples = waveform[max(0, first) : first + length].astype(np.float32)

@@ -21,34 +21,34 @@ STEADY = ("fire", "rain", "river", "sea", "applause")
 BASS, TREBLE = slice(4), slice(8, None)
 """The bands below about 500 Hz, and above about 1.4 kHz."""
 BUMP_STEPS = 21
-"""Steps that a bump lasts at most: 0.5 s."""
+"""Maximum length of a bump: 0.5 s."""
 CALM_PERCENTILE = 20
-"""Percentile of a band's ratio to the treble that is taken for the sound's own. Wind may blow most of the time."""
+"""Percentile of each band's ratio to the treble that estimates the clean sound. It is low, since wind may rarely pause."""
 HEADROOM = 1.6
-"""Factor by which a band may exceed that ratio."""
+"""Factor by which a band may exceed its clean ratio to the treble."""
 MIN_NOISE_FACTOR = 2.0
-"""Factor by which noise must raise the power of the loudest half second. Otherwise the sound is followed exactly."""
+"""Minimum factor by which noise must raise the power of the loudest half second. Weaker noise is left alone."""
 WARNING_NOISE_FACTOR = 4.0
-"""The same factor for a warning."""
+"""The corresponding minimum for a warning."""
 HISS_POWER = 1e-3
-"""Power of the treble, as a fraction of the mean power of the sound, below which it is only hiss."""
+"""Threshold below which the treble is only hiss, as a fraction of the sound's mean power."""
 PLAUSIBLE_SHARE = 0.05
-"""Share from which a steady sound may lie beneath the noise."""
+"""Minimum probability of a steady sound for a passage to be searched for noise."""
 NAME_SHARE = 0.15
-"""Share from which a file's name is believed. The rain of a clear thunderstorm has less."""
+"""Minimum probability of the sound in a file's name for the name to be trusted. Rain in a clear thunderstorm is below it."""
 WARNING_SHARE = 0.08
-"""Share of steady sounds from which a rumble gets a warning. It is low, because rain with wind is mostly heard as a storm."""
+"""Minimum probability of steady sounds for a rumble to get a warning. It is low: windy rain is mostly classified as a storm."""
 BANG_LOGIT = -1.0
-"""Logit of the ear from which an explosion or music is heard."""
+"""Threshold on the classifier's logit for detecting an explosion or music."""
 DECAYED_POWER = 0.03
 """Fraction of its peak power at which noise has died away: -15 dB."""
 DECAY_STEPS = 16
-"""Steps in which a bump dies away: 0.37 s. A bang reverberates for longer."""
+"""Maximum decay time of a bump: 0.37 s. A bang reverberates for longer."""
 MAX_BUMP_FRACTION = 0.15
-"""Fraction of a passage that bumps fill at most."""
+"""Maximum fraction of a passage that bumps may fill."""
 BANG_TREBLE_FACTOR = 3.0
-"""Factor by which the treble of a bang exceeds nearly all the rest."""
-DROWNED_GAIN = 0.7
+"""Minimum ratio of a bang's treble to the 95th percentile of the passage's treble."""
+NOISY_GAIN = 0.7
 """Gain below which the noise is louder than the sound."""
 
 
@@ -57,8 +57,8 @@ class MicrophoneNoise:
     """The bumps and the wind in a recording.
 
     Args:
-        gains: turn the noise down to the level of the sound beneath it, one for each :data:`STEP`. None without noise.
-        suspected_over: the effect of a steady sound under a rumble that may be noise, but is not turned down.
+        gains: one gain per :data:`STEP`, which lowers the noise to the level of the sound beneath it. None without noise.
+        suspected_over: the effect of a steady sound, such as rain, if it has a suspicious rumble that is not turned down.
     """
 
     gains: np.ndarray | None = None
@@ -76,10 +76,10 @@ def find_microphone_noise(
     """Find noise in each passage that may be a steady sound.
 
     Args:
-        waveform: mono, at the ear's rate.
+        waveform: mono, at the sample rate of ``ear``, the sound classifier.
         named: the effects that the user or the sound's name mentions.
-        is_said: whether the user has named them. A file that is merely called rain may well hold thunder.
-        of_speech: the gains that turn words down. A voice raises the bass too.
+        is_said: whether ``named`` comes from the user. A file that is merely called rain may well contain thunder.
+        of_speech: the gains that attenuate speech, which raises the bass too.
     """
     if not set(named) <= set(STEADY):
         return MicrophoneNoise()
@@ -110,12 +110,12 @@ def find_microphone_noise(
     return MicrophoneNoise(gains if gains.min() < 1 else None, suspected_over)
 
 
-def fill_drowned(samples: np.ndarray, sample_rate: int, gains: np.ndarray) -> np.ndarray:
-    """Replace the samples ``[C, N]`` that noise drowns by the calm ones before them, or at the start by those after them.
+def replace_noisy(samples: np.ndarray, sample_rate: int, gains: np.ndarray) -> np.ndarray:
+    """Replace the noise-dominated samples of ``[C, N]`` with earlier clean samples, or with later ones at the start.
 
-    Less than a second of calm is not repeated, because it would be heard as a rhythm.
+    Nothing is replaced if less than a second is clean, because the repetition would sound like a rhythm.
     """
-    is_calm = apply_gains(np.ones_like(samples[0:1]), sample_rate, gains)[0] >= DROWNED_GAIN
+    is_calm = apply_gains(np.ones_like(samples[0:1]), sample_rate, gains)[0] >= NOISY_GAIN
     return samples.take(donors(is_calm), 1) if is_calm.sum() >= sample_rate else samples.copy()
 
 
@@ -127,8 +127,8 @@ def _is_brief(bands: np.ndarray, gains: np.ndarray) -> bool:
 
 
 def _is_dull(bands: np.ndarray, gains: np.ndarray) -> bool:
-    """Return whether the treble during the noise stays as it is elsewhere. A knock or a shot would raise it."""
-    treble, is_drowned = bands[TREBLE].sum(0), gains < DROWNED_GAIN
+    """Return whether the treble stays at its usual level during the noise. A knock or a gunshot would raise it."""
+    treble, is_drowned = bands[TREBLE].sum(0), gains < NOISY_GAIN
     is_near = cv2.dilate(is_drowned[None].astype(np.uint8), np.ones((1, 5), np.uint8))[0] > 0
     return treble[is_near].max(initial=0) < BANG_TREBLE_FACTOR * np.quantile(treble, 0.95)
 
@@ -136,7 +136,7 @@ def _is_dull(bands: np.ndarray, gains: np.ndarray) -> bool:
 def _noise_gains(bands: np.ndarray, min_factor: float = MIN_NOISE_FACTOR) -> np.ndarray | None:
     """Compute gains that limit each band to its usual ratio to the treble, in the steps where most of the excess is bass."""
     power, bump = bands.sum(0), np.ones(BUMP_STEPS, np.uint8)
-    # The opening removes the click with which a bump begins.
+    # A morphological opening removes the click at the start of a bump.
     treble = cv2.morphologyEx(bands[TREBLE].sum(0)[None], cv2.MORPH_OPEN, bump[None])[0]
     is_heard = treble > HISS_POWER * power.mean()
     if not is_heard.any():

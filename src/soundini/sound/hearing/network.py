@@ -36,7 +36,7 @@ class WindowNetwork:
 
 
 def _stage(graph: Graph, x: Value, name: str, layers: int) -> Value:
-    """Add layers, each of which is a residual block or halves the sides."""
+    """Add layers, each of which is a residual block or a convolution with stride 2."""
     for layer in (f"{name}.{number}" for number in range(layers)):
         if f"{layer}.narrow.0.weight" in graph.weights:
             hidden = graph.relu(_conv(graph, x, f"{layer}.narrow"))

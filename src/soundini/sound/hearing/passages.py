@@ -1,8 +1,8 @@
 """Divide a recording into *passages*: stretches with one kind of sound each.
 
-Viterbi proposes a border wherever the classifier's guess changes, and the spectrum places it exactly. Then the weakest borders
-are removed one by one, and each joined passage is classified anew, until the sound itself changes at all that remain. Last,
-rain near a clap of thunder becomes a thunderstorm. Times are counted in *steps* of 50 ms, and *shares* are class probabilities.
+Viterbi proposes a border wherever the classifier's guess changes, and the spectrum refines its position. The weakest borders
+are then removed one by one, reclassifying each merged passage, until only real changes of the sound remain. Last, rain near a
+clap of thunder becomes a thunderstorm. Times are in *steps* of 50 ms, and *shares* are class probabilities.
 """
 
 from collections.abc import Iterator, Sequence
@@ -16,51 +16,51 @@ import numpy as np
 from soundini.base.dnn import softmax
 from soundini.base.runs import runs
 from soundini.sound.hearing.borders import evidence_of_change, is_crossfade
-from soundini.sound.hearing.course import named_by_course
+from soundini.sound.hearing.course import course_weighted
 from soundini.sound.hearing.events import BANGS, RUSHING, STORM, Event, find_events
 from soundini.sound.hearing.segments import segment_steps, sharpen
 from soundini.sound.hearing.table import Kinds, read_table
 from soundini.sound.hearing.windows import HOP, STEP, WINDOW, Span, Windows
 
 _BORDER_PENALTY = 2.0
-"""Log likelihood in nats that a proposed border must gain."""
+"""Viterbi's cost of a border, as a log likelihood in nats."""
 _SHARE_FLOOR = 0.01
-"""Share that every kind is given, so that a single certain window proposes nothing."""
+"""Probability added to every kind, so that a single confident window cannot create a border."""
 _MAX_SHIFT_STEPS = round(0.6 / STEP)
-"""Distance by which a proposed border may move."""
+"""Maximum distance by which a proposed border is moved."""
 _NEIGHBOUR_WINDOWS = round(4 / HOP) + 1
 _AUDIBLE_AMPLITUDE = 0.1
-"""Fraction of the loudest neighbouring window below which a window counts less."""
+"""Windows quieter than this fraction of the loudest window nearby are downweighted."""
 _SILENT_POWER = 1e-7
 _PAUSE_STEPS = round(1.5 / STEP)
-"""Length of a silence that still belongs to the sound beside it."""
+"""Length of the margin of a silence that is assigned to the neighbouring sound."""
 
 _THUNDER_SHARE, _FAINT_THUNDER_SHARE = 0.5, 0.02
-"""Shares from which a second of rain holds thunder: in any case, and if its bass rises by :data:`_RUMBLE_FACTOR`."""
+"""Minimum probability of thunder in a second of rain: normally, and if the bass rises by :data:`_RUMBLE_FACTOR`."""
 _RUMBLE_FACTOR = 4.5
 _MIN_BASS_RISE = 1.5
-"""Factor by which the bass of thunder rises in spite of a phone's automatic gain control."""
+"""Minimum factor by which thunder raises the bass, even under a phone's automatic gain control."""
 _GUSTY_SPREAD = 1.15
-"""Spread of the bass within its calmest third, as a ratio, above which there may be wind on the microphone."""
+"""Threshold for suspecting wind on the microphone: the ratio between the 35th and the 5th percentile of the bass."""
 _LOW_MID_BANDS = slice(2, 5)
 """The pooled bands just above the rumble of wind on the microphone. Thunder fills them too."""
 _TREBLE_BANDS = slice(7, 13)
-"""The pooled bands from about 1.4 to 4 kHz, which every phone keeps."""
+"""The pooled bands from about 1.4 to 4 kHz, which every phone records."""
 _MIN_AUTOMATIC_GAIN = 0.1
 _STORM_STEPS = round(10 / STEP)
-"""Distance from a clap of thunder within which rain is a thunderstorm."""
+"""Rain within this distance of a clap of thunder is labelled as a thunderstorm."""
 _STORM_SHARE = 0.85
-"""Fraction of the rain's share that moves to the thunderstorm. With the rest, a file that is called rain stays rain."""
+"""Fraction of the rain's probability that moves to the thunderstorm. The remainder lets a file called rain stay rain."""
 
 
 @dataclass(frozen=True)
 class Division:
-    """What is heard along a sound.
+    """The segmentation of a recording.
 
     Args:
-        passages: cover the sound, without the events over them.
-        foreground: the same, interrupted by bangs and long silences.
-        background: the second sound wherever there are two.
+        passages: consecutive spans that cover the recording, ignoring short events.
+        foreground: the passages, interrupted by bangs and long silences.
+        background: the secondary sound wherever two sounds overlap.
     """
 
     passages: Sequence[Span]
@@ -74,7 +74,7 @@ def divide(windows: Windows, kinds: Kinds) -> Division:
     calm = _without_bangs(windows, events)
     one_storm = with_one_storm(kinds)
     joined = _join_passages(calm, one_storm, propose_passages(calm, one_storm))
-    named = (named_by_course(calm, each) for each in joined)
+    named = (course_weighted(calm, each) for each in joined)
     passages = [part for each in named for part in _with_storms(calm, kinds, each)]
     foreground, background = passages, []
     for event in events:
@@ -105,12 +105,12 @@ def _silences(windows: Windows) -> Iterator[Span]:
 
 
 def with_one_storm(kinds: Kinds) -> Kinds:
-    """Count thunder as rain, so that a clap is no passage of its own."""
+    """Merge thunder and rain into one kind, so that a clap does not become a passage of its own."""
     return Kinds(tuple(STORM[0] if kind in STORM else kind for kind in kinds.of_class))
 
 
 def _without_bangs(windows: Windows, events: Sequence[Event]) -> Windows:
-    """Silence the windows that hear a bang, so that it neither names nor divides its ambience."""
+    """Mute the windows that overlap a bang, so that the bang affects neither the class nor the borders of its ambience."""
     power = windows.power.copy()
     for bang in (each.sound for each in events if each.is_bang):
         reached = bang.first * STEP - WINDOW / 2, bang.stop * STEP + WINDOW / 2
@@ -122,7 +122,7 @@ def propose_passages(windows: Windows, kinds: Kinds) -> list[Span]:
     amplitudes = np.sqrt(windows.power)[:, None]
     loudest = cv2.dilate(amplitudes, np.ones((_NEIGHBOUR_WINDOWS, 1), np.uint8))
     weights = (amplitudes / (_AUDIBLE_AMPLITUDE * loudest + 1e-12)).clip(max=1)
-    weights[[0, -1]] *= 2  # they alone hear the ends
+    weights[[0, -1]] *= 2  # no other window covers the ends
     shares = kinds.totals(softmax(windows.scores, 1))
     rows = segment_steps(weights * np.log(shares + _SHARE_FLOOR), _BORDER_PENALTY)[1:]
     firsts = [0, *(round((windows.times[row] - HOP / 2) / STEP) for row in rows)]
@@ -131,7 +131,7 @@ def propose_passages(windows: Windows, kinds: Kinds) -> list[Span]:
 
 
 def _join_passages(windows: Windows, kinds: Kinds, spans: list[Span]) -> list[Span]:
-    """Remove the weakest border until all are evident, and then the passages that only mix their neighbours."""
+    """Remove the weakest border until all are likely real, and then the passages that are only crossfades."""
 
     @lru_cache(maxsize=4 * len(spans))
     def evidence(before: Span, after: Span) -> float:
@@ -154,7 +154,7 @@ def _join_passages(windows: Windows, kinds: Kinds, spans: list[Span]) -> list[Sp
 def _thunder_steps(windows: Windows, kinds: Kinds, passage: Span) -> Iterator[int]:
     """Yield the steps at which it thunders in rain, or in a sound that rain may be mistaken for.
 
-    A phone turns its gain down during thunder, so the bass is measured as if the treble had stayed. In a sea or a river, the
+    A phone lowers its gain during thunder, so the bass is normalised by the treble's drop. In a sea or a river, the
     bass has to rise without the treble, which no wave does. Wind on the microphone also raises the bass, so the bass must
     either be steady between the claps, or reach into the low mids while the treble falls.
     """
@@ -190,7 +190,7 @@ def _thunder_steps(windows: Windows, kinds: Kinds, passage: Span) -> Iterator[in
 
 
 def _with_storms(windows: Windows, kinds: Kinds, passage: Span) -> Iterator[Span]:
-    """Count the rain around a clap of thunder as a thunderstorm. In a mean over time, a few claps would be lost."""
+    """Relabel the rain around a clap of thunder as a thunderstorm. Averaging over time would lose a few isolated claps."""
     waters = [*{STORM[0], kinds.likeliest(passage.shares)} - {STORM[1]}]
     is_rain, length = np.isin(kinds.of_class, waters), passage.stop - passage.first
     is_thunder, is_stormy = np.equal(kinds.of_class, STORM[1]), np.zeros(length, bool)
@@ -205,7 +205,7 @@ def _with_storms(windows: Windows, kinds: Kinds, passage: Span) -> Iterator[Span
             stop - first < _STORM_STEPS or kinds.likeliest(lull.shares) not in waters
         )
     for first, stop in pairwise([0, *(np.flatnonzero(np.diff(is_stormy)) + 1).tolist(), length]):
-        part = named_by_course(windows, windows.span(passage.first + first, passage.first + stop))
+        part = course_weighted(windows, windows.span(passage.first + first, passage.first + stop))
         moved, thunder = (
             _STORM_SHARE * is_stormy[first] * is_rain * part.shares,
             is_thunder * (part.shares + 1e-9),

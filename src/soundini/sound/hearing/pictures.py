@@ -30,7 +30,7 @@ class Picture:
 
 
 def phrase_of(row: SoundClass) -> str:
-    """Name the picture of a row: by its first phrase, by its effect if it is drawn, or not at all if it is speech."""
+    """Name what a row shows: its first phrase, or its effect if it is drawn. The name is empty for speech."""
     if row.effect == NO_EFFECT:
         return ""
     return row.effect if row.treatment == "drawn" else row.phrases[0]

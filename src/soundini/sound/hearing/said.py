@@ -1,6 +1,6 @@
 """Read the setting ``sound.heard_as``, by which a user says what a sound is.
 
-Its words name classes of AudioSet, and it can be a timeline whose parts fade into each other.
+Its words name classes of AudioSet. It can also be a timeline of several sounds, which are crossfaded.
 """
 
 import re
@@ -11,11 +11,11 @@ import numpy as np
 from soundini.config.parsing import parse_heard_as
 
 CROSS_FADE = 0.5
-"""Seconds in which one part of a timeline fades into the next; less if a part is shorter."""
+"""Length of the crossfade between two parts of a timeline, in seconds. It is shortened for short parts."""
 
 
 def tag_of(word: str, tags: Iterable[str]) -> str | None:
-    """Return the class of AudioSet of which a word is one of the names: ``wasp`` -> ``Bee, wasp, etc.``."""
+    """Return the AudioSet class that has ``word`` among its names: ``wasp`` -> ``Bee, wasp, etc.``."""
     names = {plain_word(name): tag for tag in tags for name in (*tag.split(", "), short_name(tag))}
     return names.get(plain_word(word)) or names.get(plain_word(word).removesuffix("s"))
 
@@ -28,9 +28,9 @@ def short_name(name: str) -> str:
 def faded_shares(
     text: str, moments: Sequence[float], columns: Mapping[str, int], count: int
 ) -> np.ndarray:
-    """Return the weight of each class at some seconds of a timeline, ``[moments, count]``.
+    """Evaluate the timeline ``text`` at ``moments``, in seconds, and return the class weights, ``[moments, count]``.
 
-    ``columns`` gives the class of each word.
+    ``columns`` maps each word to the index of its class.
     """
     parts = parse_heard_as(text)
     shares = np.zeros((len(parts), count), np.float32)

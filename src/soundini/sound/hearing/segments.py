@@ -13,9 +13,9 @@ def best_path(gains: np.ndarray, costs: np.ndarray) -> np.ndarray:
     total = gains[0]
     sources = np.zeros(gains.shape, np.int16)
     for step in range(1, len(gains)):
-        ways = total - costs
-        sources[step] = ways.argmax(1)
-        total = ways.max(1) + gains[step]
+        scores = total - costs
+        sources[step] = scores.argmax(1)
+        total = scores.max(1) + gains[step]
     path = [int(total.argmax())]
     for source in sources[:0:-1]:
         path.append(int(source[path[-1]]))
@@ -39,7 +39,7 @@ def segment_steps(log_shares: np.ndarray, penalty: float) -> list[int]:
 def sharpen(features: np.ndarray, segments: list[int], reach: int) -> list[int]:
     """Move borders between segments to where the features change.
 
-    There, the features on both sides vary least around their means. The borders from :func:`segment_steps` are less exact,
+    A border minimises the variance of the features on its two sides. The borders from :func:`segment_steps` are less exact,
     because its windows blur a change.
 
     Args:
@@ -70,7 +70,7 @@ def _sum_of_squares(rows: np.ndarray) -> float:
 
 
 def smooth(shares: np.ndarray, length: int) -> np.ndarray:
-    """Average shares ``[steps, classes]`` over neighbouring steps.
+    """Smooth class probabilities ``[steps, classes]`` with a moving average.
 
     ``length`` is odd. The first and the last step are repeated.
     """
@@ -80,13 +80,13 @@ def smooth(shares: np.ndarray, length: int) -> np.ndarray:
 
 
 def hann_sums(rows: np.ndarray, reach: int) -> np.ndarray:
-    """Sum each row with some on either side, under a Hann window."""
+    """Compute a Hann-weighted moving sum over ``reach`` rows on either side of each row."""
     padded = np.pad(rows, ((reach, reach), (0, 0)))
     return sliding_window_view(padded, 2 * reach + 1, axis=0) @ np.hanning(2 * reach + 3)[1:-1]
 
 
 def interpolated(times: np.ndarray, known: np.ndarray, rows: np.ndarray) -> np.ndarray:
-    """Interpolate linearly between rows at known times. The first and the last go on beyond them."""
+    """Interpolate linearly between rows at the ``known`` times. Times outside their range get the first or the last row."""
     at = np.interp(times, known, np.arange(len(rows)))
     below, above = rows[at.astype(int)], rows[np.ceil(at).astype(int)]
     return below + (at % 1)[:, None] * (above - below)

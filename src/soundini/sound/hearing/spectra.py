@@ -13,16 +13,16 @@ from numpy.lib.stride_tricks import sliding_window_view
 RATE = 44_100
 """Sample rate of the waveforms."""
 COLUMN_RATE = 100
-"""Columns of the spectrogram in a second."""
+"""Spectrogram columns per second."""
 COLUMN_SAMPLES = RATE // COLUMN_RATE
 WINDOW_COLUMNS = 96
-"""Columns that the network hears at once."""
+"""Length of the network's input window, in columns."""
 BANDS = 80
 MIDDLE = slice(4, 68)
 """YAMNet's bands, from 125 Hz to 7.5 kHz."""
 
 _FRAME, _FFT_SIZE = 1102, 1408
-"""YAMNet's 25 ms, and nearly its bins of 31.25 Hz."""
+"""Frame and FFT lengths in samples. They give YAMNet's 25 ms frames, and nearly its bin width of 31.25 Hz."""
 _BINS = 480
 _TAPER = np.pad(np.hanning(_FRAME), (0, _FFT_SIZE - _FRAME)).astype(np.float32)
 _LOUDEST_COLUMN = 40.0
@@ -48,7 +48,7 @@ def network_input(windows: np.ndarray) -> np.ndarray:
 
 
 def band_power(magnitudes: np.ndarray) -> np.ndarray:
-    """Estimate the power in each band. A magnitude is a sum over the bins, of which higher bands have more."""
+    """Estimate the power in each band, correcting for the larger number of FFT bins that higher bands sum."""
     return np.square(magnitudes) / _filters().sum(0)
 
 

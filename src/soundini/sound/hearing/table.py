@@ -28,13 +28,13 @@ TREATMENTS = (
     *("fire", "explosion", "thunderstorm", "water", "puddles", "drops", "underwater"),
     *("still", "soft", "drawn", "other"),
 )
-"""How a look is sampled and composited. The first three take the positions and the onsets of the effects with their names.
+"""Ways to sample and composite a look. The first three reuse the placement and onsets of the drawn effects of the same name.
 
 Flowers and stones are ``still``, and clouds and mist are ``soft``. What diffusion cannot sample is ``drawn`` by the effect of
 its row.
 """
 SAMPLED = "sampled"
-"""Stands for the effect of classes that have no drawn one."""
+"""Placeholder effect of the classes that only diffusion can show."""
 PARTS = (
     *("sky", "ground", "water", "plants", "building", "mountain"),
     *("person", "animal", "vehicle", "background"),
@@ -46,11 +46,11 @@ class MaterialMotion:
     """The motion of a material.
 
     Args:
-        velocity: right and down, in tiles a second.
-        ripple: amplitude in tiles and frequency in Hz of the waves that stir it.
-        rises: how far it reaches above a region that lets it spread, as a fraction of the region's size.
+        velocity: right and down, in tiles per second.
+        ripple: amplitude in tiles and frequency in Hz of the ripples that distort the texture.
+        rises: how far the material may extend above its region, as flames do, as a fraction of the region's size.
         is_upright: whether it stands on the ground, as plants and heaps do, and does not lie flat.
-        jolt: how far an onset shifts all of it, in tiles.
+        jolt: how far an onset shifts the whole texture, in tiles.
     """
 
     velocity: tuple[float, float] = (0.0, 0.0)
@@ -90,7 +90,7 @@ class Look:
 
     Args:
         phrases: descriptions of a good shot, for CLIP, the best first.
-        parts: parts of the scene that suit it, the best first. Without any of them it takes the background.
+        parts: parts of the scene that suit the look, the best first. If the scene has none of them, the background is used.
         thing: the material that coats a selected object; if empty, the first phrase is used.
         treatment: one of :data:`TREATMENTS`. Tables and stored jobs call it ``picture``.
         colour: the colour from which sampling starts, as RGB in [0, 1]. Without one, CLIP estimates it from the target.
@@ -124,7 +124,7 @@ class SoundClass(Look):
 
     @property
     def kind(self) -> str:
-        """What a passage is taken for: its effect, or the class itself if no effect draws it."""
+        """The label of a passage of this class: its effect, or the class name if no effect draws it."""
         return self.name if self.effect == SAMPLED else self.effect
 
 
@@ -132,12 +132,12 @@ class SoundClass(Look):
 def read_table(
     user_table: str = "", effect_named: Callable[[str], str] = str
 ) -> Mapping[str, SoundClass]:
-    """Read the shipped table, by the names of its classes.
+    """Read the built-in table, keyed by class name.
 
     Args:
         user_table: a table of the same form, whose rows replace those of their classes. A row without phrases keeps the
             shipped look.
-        effect_named: returns the name of the effect that a word in that table means, or raises an error.
+        effect_named: resolves a word in the user's table to the name of an effect, or raises an error.
     """
     table: dict[str, SoundClass] = {}
     for line, cells in _rows(TABLE.read_text(encoding="utf-8")):
@@ -157,10 +157,10 @@ def read_table(
     return MappingProxyType(table)
 
 
-def check_typing(user_table: str) -> None:
-    """Refuse what :func:`read_table` passes over: surplus cells, unclosed quotes, repeated classes and misspelt columns.
+def check_typos(user_table: str) -> None:
+    """Reject typos that :func:`read_table` tolerates: surplus cells, unclosed quotes, repeated classes and misspelt columns.
 
-    A table that a recipe holds runs with them. Columns with other names may hold the user's notes.
+    A table stored in a recipe still runs with such typos. Columns with unrelated names are allowed, for the user's notes.
     """
     seen: set[str] = set()
     try:
@@ -238,7 +238,7 @@ def _parse(
 
 
 def _keeps_treatment(cells: Mapping[str, str], shipped: SoundClass, effect: str) -> bool:
-    """Return whether a row only gives new phrases to a sampled picture. Blue flames are still a fire."""
+    """Return whether a user's row changes only the phrases of a sampled look. Blue flames are still treated as fire."""
     is_sampled = shipped.treatment not in ("drawn", "other") and effect in (SAMPLED, shipped.effect)
     return is_sampled and cells.keys().isdisjoint(("parts", "motion", "picture"))
 

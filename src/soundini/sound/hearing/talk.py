@@ -1,7 +1,7 @@
 """Classify a sound that goes on while somebody talks, from the pauses between the words.
 
-The voice is removed from the spectrogram, whose time steps are called *columns*. The rest is used only where it is more than
-the noise of a room. A *share* is a class probability, and a neper is the natural logarithm of a ratio of amplitudes.
+The voice is removed from the spectrogram, whose time steps are called *columns*. The residual is used only where it is more
+than room noise. A *share* is a class probability, and a neper is the natural logarithm of a ratio of amplitudes.
 """
 
 from dataclasses import replace
@@ -11,35 +11,35 @@ import cv2
 import numpy as np
 
 from soundini.base.runs import donors, runs
-from soundini.sound.hearing.course import NATURE, named_by_course
+from soundini.sound.hearing.course import NATURE, course_weighted
 from soundini.sound.hearing.listener import NO_EFFECT
 from soundini.sound.hearing.table import Kinds, read_table
 from soundini.sound.hearing.voices import voice_excess
 from soundini.sound.hearing.windows import HOP, STEP, WINDOW, Span, Windows
 
 _BLOCK_COLUMNS, _CONTEXT_COLUMNS = 600, 200
-"""Columns that are filled at once, and those on either side from which they may be filled too."""
+"""Columns processed per block, and columns of context on either side in which pauses are searched too."""
 _COVERED_NEPERS = 0.4
-"""Amount by which a voice raises a cell that it covers."""
+"""Minimum level that a voice must add to a spectrogram cell for the cell to be replaced."""
 _PAUSE_NEPERS = 0.1
-"""Most that a voice raises the mean of a column between words."""
+"""Maximum mean level that a voice adds to a column that is treated as a pause."""
 _MIN_PAUSE_FRACTION = 0.15
 _GRAIN_SIZE = (11, 21)
-"""Bands and columns within which a spectrogram varies by its grain."""
+"""Blur size, in bands and columns, that separates a spectrogram's fine texture (grain) from its smooth part."""
 _ROOM_POWER, _FAINT_POWER = 10 ** (-24 / 10), 10 ** (-6 / 10)
-"""Power without the voice, as a fraction of that with it, below which only a room remains, and below which that may be so."""
+"""Thresholds on the residual, as a fraction of the mix's power: below the first it is room noise, below the second faint."""
 _FAINT_NATURE_SHARE, _NATURE_SHARE = 0.7, 0.2
-"""Share of fire, water and weather from which a faint sound beneath a voice counts, and from which a louder one does."""
+"""Minimum probability of fire, water and weather for a residual to be used: if it is faint, and otherwise."""
 _COMPARED_WINDOWS = round(3 / HOP) + 1
 _BREATH_WINDOWS = round(1.5 / HOP) + 1
-"""Length of the longest pause within a talk."""
+"""Maximum length of a pause within one stretch of speech."""
 _BESIDE_STEPS = round(1.5 / STEP)
-"""Length of the sound on either side of a talk that is compared with the sound beneath the talk."""
+"""Length of the sound before and after the speech that is compared with the residual."""
 _SAME_COSINE = 0.5
 
 
 def without_words(columns: np.ndarray, is_spoken: np.ndarray) -> np.ndarray:
-    """Replace the cells of a spectrogram that a voice covers by those of a pause nearby."""
+    """Replace the spectrogram cells that a voice dominates with cells from a nearby pause."""
     filled = columns.copy()
     for begin, end in runs(is_spoken):
         for first in range(begin, end, _BLOCK_COLUMNS):
@@ -55,7 +55,7 @@ def without_words(columns: np.ndarray, is_spoken: np.ndarray) -> np.ndarray:
 
 
 def _without_voice(columns: np.ndarray) -> np.ndarray:
-    """Turn a voice down. That leaves the covered cells smooth, so they take the grain of the pauses before them."""
+    """Attenuate a voice. That leaves the affected cells too smooth, so they get the fine texture of the preceding pauses."""
     excess = voice_excess(columns)
     levels, loudness = np.log(columns + 1e-5 * columns.max() + 1e-12) - excess, excess.mean(1)
     is_pause = loudness <= max(_PAUSE_NEPERS, np.quantile(loudness, _MIN_PAUSE_FRACTION))
@@ -63,23 +63,23 @@ def _without_voice(columns: np.ndarray) -> np.ndarray:
     return np.exp(np.where(is_covered, smooth + (levels - smooth)[donors(is_pause)], levels))
 
 
-def goes_on_under_talk(mixed: Windows, beneath: Windows, speaks: np.ndarray) -> np.ndarray:
-    """Mark the windows with words in which there is more beneath them than the noise of a room.
+def has_sound_under_speech(mixed: Windows, beneath: Windows, speaks: np.ndarray) -> np.ndarray:
+    """Mark the windows with speech in which the residual is more than room noise.
 
     Args:
-        mixed: the sound as it is.
-        beneath: the same :func:`without_words`.
+        mixed: the original sound.
+        beneath: the residual, from :func:`without_words`.
     """
-    whole, left = _powers(mixed), _powers(beneath)
-    is_audible = left > _ROOM_POWER * cv2.blur(whole[None], (_COMPARED_WINDOWS, 1))[0]
+    total, residual = _powers(mixed), _powers(beneath)
+    is_audible = residual > _ROOM_POWER * cv2.blur(total[None], (_COMPARED_WINDOWS, 1))[0]
     is_audible = cv2.medianBlur(is_audible[None].astype(np.uint8), _COMPARED_WINDOWS)[0]
     breath = np.ones((1, _BREATH_WINDOWS), np.uint8)
     is_talk = cv2.morphologyEx(speaks[None].astype(np.uint8), cv2.MORPH_CLOSE, breath)[0]
     goes_on = np.zeros(len(speaks), bool)
     for begin, end in runs(is_talk & is_audible > 0):
         first, stop = (mixed.times[[begin, end - 1]] + (-WINDOW / 2, WINDOW / 2)) / STEP
-        under = named_by_course(beneath, beneath.span(round(first), int(stop)))
-        is_faint = left[begin:end].sum() < _FAINT_POWER * whole[begin:end].sum()
+        under = course_weighted(beneath, beneath.span(round(first), int(stop)))
+        is_faint = residual[begin:end].sum() < _FAINT_POWER * total[begin:end].sum()
         is_nature = under.shares @ np.isin(_kinds().of_class, NATURE) >= (
             _FAINT_NATURE_SHARE if is_faint else _NATURE_SHARE
         )
@@ -87,10 +87,10 @@ def goes_on_under_talk(mixed: Windows, beneath: Windows, speaks: np.ndarray) -> 
     return goes_on & speaks
 
 
-def with_both_guesses(mixed: Windows, beneath: Windows) -> Windows:
-    """Blend the scores of the mix into those without the voice.
+def blend_scores(mixed: Windows, beneath: Windows) -> Windows:
+    """Blend the class scores of the original mix into the scores of the residual.
 
-    Removing words blurs a sound, so the fainter the voice, the more the mix counts.
+    Removing words blurs a sound, so the fainter the voice, the more weight the mix gets.
     """
     weights = (beneath.power / (mixed.power + 1e-20)).clip(max=0.5)[:, None]
     weights = weights * np.not_equal(_kinds().of_class, NO_EFFECT)
@@ -104,7 +104,7 @@ def _powers(windows: Windows) -> np.ndarray:
 
 
 def _is_heard_beside(mixed: Windows, under: Span) -> bool:
-    """Return whether the sound beneath a talk is also heard on its own. A singer is a part of the music."""
+    """Return whether the residual is also heard before or after the speech. Music is excluded, as a singer belongs to it."""
     sides = (under.first - _BESIDE_STEPS, under.first), (under.stop, under.stop + _BESIDE_STEPS)
     spans = (
         mixed.span(first, stop)

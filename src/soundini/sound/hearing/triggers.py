@@ -1,7 +1,7 @@
 """Register the part of each effect that concerns sound: its name, its synonyms, and whether it reacts to onsets.
 
-Built-in effects come from ``triggers.csv``, and plug-ins from entry points. Hearing needs this much of an effect, and must not
-import the code that draws it.
+Built-in effects come from ``triggers.csv``, and plug-ins from entry points. Sound analysis needs only this part of an effect,
+and must not import its drawing code.
 """
 
 import csv
@@ -19,9 +19,8 @@ from soundini.sound.hearing.listener import NO_EFFECT
 
 ENTRY_POINTS = "soundini.effects"
 _TABLE = Path(__file__).with_name("triggers.csv")
-"""A row for each built-in effect, in the order in which users see them. ``strike_gap`` is the least time between two onsets
-that it shows, and empty if it ignores onsets. The gap is above 0 where a second flash follows the first, such as
-an explosion's fireball."""
+"""One row per built-in effect, in display order. ``strike_gap`` is the minimum time between two onsets that the effect shows,
+and empty if it ignores onsets. The gap is above 0 if a second flash follows the first, such as an explosion's fireball."""
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
@@ -29,7 +28,7 @@ class Trigger:
     """The part of an effect's declaration that concerns the sound. :func:`soundini.kit.effect` explains the fields.
 
     Args:
-        package: the distribution that brings the effect, or "" if it is built in.
+        package: the distribution that provides the effect, or "" if it is built in.
         version: the version of that distribution.
     """
 
@@ -66,12 +65,12 @@ def builtin_triggers() -> Mapping[str, Trigger]:
 
 
 def all_triggers() -> Mapping[str, Trigger]:
-    """Return the triggers of the built-in effects, of the working plug-ins, and of the program's own effects."""
+    """Return the triggers of the built-in effects, of the working plug-ins, and of the effects registered at run time."""
     return {**builtin_triggers(), **_plugins()[0], **_registered}
 
 
 def broken_effects() -> Mapping[str, Message]:
-    """Return why plug-ins cannot be used, by the name of their entry point."""
+    """Return the error of each unusable plug-in, keyed by the name of its entry point."""
     return _plugins()[1]
 
 
@@ -97,7 +96,7 @@ def find_trigger(word: str) -> Trigger:
 
 
 def add_trigger(effect: Trigger) -> None:
-    """Register an effect of the program. Raise a :class:`ConfigError` if a built-in effect or a plug-in has its name."""
+    """Register an effect at run time. Raise a :class:`ConfigError` if a built-in effect or a plug-in has its name."""
     if effect.name in {NO_EFFECT, *builtin_triggers(), *_plugins()[0]}:
         raise ConfigError(_name_is_taken(effect))
     _registered[effect.name] = effect
@@ -105,7 +104,7 @@ def add_trigger(effect: Trigger) -> None:
 
 @cache
 def _plugins() -> tuple[dict[str, Trigger], dict[str, Message]]:
-    """Load the plug-ins, and return those that work and the reasons of those that do not."""
+    """Load the plug-ins, and return the working ones and the errors of the broken ones."""
     working: dict[str, Trigger] = {}
     broken: dict[str, Message] = {}
     try:
@@ -128,7 +127,7 @@ def _plugins() -> tuple[dict[str, Trigger], dict[str, Message]]:
 
 
 def _load(entry: EntryPoint) -> Trigger | Message:
-    """Return the effect of an entry point, or why there is none."""
+    """Load the effect of an entry point, or return an error message."""
     package, version = (entry.dist.name, entry.dist.version) if entry.dist else (entry.module, "")
     try:
         loaded = entry.load()

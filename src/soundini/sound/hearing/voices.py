@@ -17,11 +17,11 @@ VOICES_FILE = Path(__file__).with_name("voices.safetensors")
 DILATIONS = (1, 2, 4, 8, 16, 32)
 """Columns between the taps of each residual layer."""
 DEEPEST = 4.6
-"""Most that a cell is turned down, in nepers: 40 dB."""
+"""Maximum attenuation of a cell, in nepers: 40 dB."""
 _WORD_KERNEL = np.ones((121, 1), np.uint8)
-"""Columns within which a voice pauses in every band: 1.2 s."""
+"""A window of 1.2 s, long enough for a voice to pause in every band."""
 _RANGE_NEPERS = 8.0
-"""Nepers below the loudest cell of a word's length that are told apart."""
+"""Dynamic range of the input, measured down from the loudest cell within the word kernel."""
 
 
 def voice_input(magnitudes: np.ndarray) -> np.ndarray:

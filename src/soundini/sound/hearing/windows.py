@@ -18,7 +18,7 @@ HOP_COLUMNS, STEP_COLUMNS = 25, 5
 HOP, STEP = HOP_COLUMNS / COLUMN_RATE, STEP_COLUMNS / COLUMN_RATE
 """Seconds from one window to the next, and from one spectrum to the next."""
 _OVERHANG = 0.07
-"""Seconds by which a window reaches beyond a span for its weight to fall by a factor of e."""
+"""Decay constant, in seconds, of a window's weight as it extends beyond a span."""
 _POOLED_BANDS = 4
 
 
@@ -47,11 +47,11 @@ def pooled_spectra(columns: np.ndarray) -> np.ndarray:
 
 @dataclass(frozen=True, eq=False)
 class Windows:
-    """What the classifier has heard in each window of a sound.
+    """The classifier's output for each window of a sound.
 
     Args:
-        times: second of the middle of each window.
-        logits: whether each class is present, whatever else is, ``[windows, classes]``.
+        times: centre of each window, in seconds.
+        logits: independent (multi-label) logit of each class, ``[windows, classes]``.
         power: mean power of each window.
         features: centred, and independent of the gain, ``[windows, F]``.
         scores: logits of a softmax that chooses the main sound, ``[windows, classes]``.
@@ -69,21 +69,21 @@ class Windows:
 
     @cached_property
     def decibels(self) -> np.ndarray:
-        """The spectra, down to 60 dB below their peak."""
+        """The spectra in decibels, clamped to 60 dB below their peak."""
         return 10 * np.log10(self.spectra + 1e-6 * self.spectra.max() + 1e-20)
 
     def in_columns(self, marks: np.ndarray) -> np.ndarray:
-        """Mark the columns that any of some marked windows hears."""
+        """Convert a mask over windows to a mask of the spectrogram columns that those windows cover."""
         columns = np.zeros(len(self.columns), bool)
         for first in np.rint((self.times[marks] - WINDOW / 2) * COLUMN_RATE).astype(int):
             columns[first : first + WINDOW_COLUMNS] = True
         return columns
 
     def weights_in(self, first: int, stop: int) -> tuple[slice, np.ndarray]:
-        """Return the windows that describe some steps, and weights that add up to 1.
+        """Return the windows that overlap a range of steps, and pooling weights that add up to 1.
 
-        Louder windows count more, so the pause between two knocks is still heard as knocking. Those that also hear the
-        neighbouring spans only count if there are no others.
+        Louder windows weigh more, so the pause between two knocks is still classified as knocking. Windows that extend into the
+        neighbouring spans have almost no weight, unless there are no others.
         """
         begin, end = first * STEP, stop * STEP
         rows = slice(*np.searchsorted(self.times, (begin - WINDOW, end + WINDOW)))

@@ -1,7 +1,7 @@
 """Align a recording with the frames of a video, and measure the strength of the edit in each frame.
 
 The *strength* is an envelope from 0 to 1. It follows the loudness, unless the user draws a curve or ties it to the beat. The
-*full level* of a recording is the loudness that counts as 1. The *ear* is the sound classifier.
+*full level* of a recording is the reference loudness that maps to 1. The *ear* is the sound classifier.
 """
 
 import math
@@ -27,10 +27,10 @@ from soundini.media.loudness import (
 )
 from soundini.media.meter import MOMENT
 from soundini.media.sound import Sound, Stretch, fit_sound, in_band, require_audible, resample
-from soundini.sound.hearing.ambience import FAINTER
+from soundini.sound.hearing.ambience import AMBIENCE_MARGIN_DB
 from soundini.sound.hearing.bands import apply_gains
 from soundini.sound.hearing.ear import CONTEXT_SECONDS, Ear, embedded_ear
-from soundini.sound.hearing.microphone import MicrophoneNoise, fill_drowned, find_microphone_noise
+from soundini.sound.hearing.microphone import MicrophoneNoise, find_microphone_noise, replace_noisy
 from soundini.sound.hearing.triggers import all_triggers
 from soundini.sound.track.faint_opening import LONG_SILENCE_SECONDS, raise_faint_opening
 from soundini.sound.track.names import named_classes
@@ -39,35 +39,35 @@ from soundini.sound.track.speech import speech_gains
 from soundini.sound.track.timeline import CUT, Span, presence, repeated
 
 UNSEEN = 0.01
-"""Strength of an effect that changes no pixel by more than two or three of 255 levels."""
+"""Threshold below which a strength is invisible: no pixel changes by more than two or three of 255 levels."""
 MIN_NETWORK_SECONDS = 0.1
-"""Seconds of sound that a network gets at least."""
+"""Minimum length of the sound that is passed to a network."""
 FAINT_BAND = 0.03
-"""Level of a band, as a fraction of the whole sound's, below which it counts as quiet."""
+"""Minimum reference level of a frequency band, as a fraction of the whole sound's, so that a quiet band stays quiet."""
 MUSIC_CONTEXT_SECONDS = 10
-"""Seconds before and after the frames in which music is analysed at least."""
+"""Minimum length of the music that is analysed before and after the frames."""
 MUSIC_BLOCK = 60
-"""Music is analysed in whole blocks of so many seconds, so that a short edit and its previews hear exactly the same."""
+"""Music is analysed in aligned blocks of this many seconds, so that a short edit and its previews get identical results."""
 CLEAR_BEAT = 0.5
-"""Clarity from which a beat counts."""
+"""Minimum clarity for a beat to be followed."""
 GIVEN_STRENGTH = 0.7
-"""Strength that an onset has at least if the user puts it somewhere, so that it shows in silence."""
-UNDERRATED_SHARE = 0.8
-"""An onset is raised if its loudness gives less than this share of the strength that its peak deserves."""
+"""Minimum strength of an onset that the user places, so that it shows even in silence."""
+RAISE_BELOW_RATIO = 0.8
+"""An onset is raised if the loudness envelope gives less than this fraction of the strength that its peak level implies."""
 
 
 class Loader(Protocol):
-    """Loads a recording between two of its seconds."""
+    """Loads the part of a recording between two times, in seconds."""
 
     def __call__(self, *, start: float, end: float) -> Sound: ...
 
 
 @dataclass(frozen=True, eq=False)
 class PlacedSound:
-    """A sound on the clock of a video.
+    """A sound placed on the timeline of a video.
 
     Args:
-        sound: None for an effect without a sound, which is as strong as its curve says.
+        sound: None for an effect without a sound, whose strength comes from the user's curve.
         start: second of the video at which the recording begins.
         load: loads more of the recording, if ``sound`` is only a part of it.
     """
@@ -79,14 +79,14 @@ class PlacedSound:
 
     @classmethod
     def alone(cls, sound: Sound, config: SoundConfig) -> PlacedSound:
-        """Place a sound that has no video by its offset."""
+        """Place a sound at its configured offset, without a video."""
         return cls(sound, config, config.offset)
 
     @classmethod
     def playing(
         cls, sound: Sound | None, config: SoundConfig, plays: Sequence[Span], until: float
     ) -> PlacedSound:
-        """Place a whole recording at its :func:`~soundini.sound.track.timeline.plays_of`, up to a second of the video."""
+        """Place a whole recording at each of its :func:`~soundini.sound.track.timeline.plays_of`, up to video time ``until``."""
         if sound is not None and len(plays) > 1:
             sound = repeated(sound, plays, until, loop=config.loop)
             config = config.model_copy(update={"loop": False})
@@ -103,7 +103,7 @@ class PlacedSound:
         offset = self.start - begin
         loops = self.sound is not None and self.config.loop
         if self.sound is not None and offset <= 0 and offset + self.sound.duration >= end - begin:
-            loops = False  # its end would be heard before its start
+            loops = False  # looping would wrap its end around into the context before its start
         config = self.config.model_copy(update={"offset": offset, "loop": loops})
         times = np.asarray(times, float) - begin
         return AlignedSound(self.sound, config, times, end - begin, self.load, begin)
@@ -111,17 +111,17 @@ class PlacedSound:
 
 @dataclass(frozen=True, eq=False)
 class AlignedSound:
-    """A sound along some frames.
+    """A sound aligned with a range of frames.
 
     Args:
-        config: the settings of the sound. The offset, like ``times``, counts from the start of the first frame.
+        config: the settings of the sound. The offset, like ``times``, is relative to the start of the first frame.
         duration: seconds until the end of the last frame.
         began: second of the video at which the first frame begins.
-        shows_onsets: whether the user has chosen an effect with onsets. Then no bang is taken for a bump on the microphone.
+        shows_onsets: whether the user has chosen an effect with onsets. If so, microphone bumps are not suppressed.
         after_silence: whether the beginning of the sound is an onset.
-        borders: seconds between passages that each have their own range of loudness.
-        ambiences: the numbers of those passages that are clearly no noise, and so count even if they are faint.
-        unchanged: the seconds of passages that change nothing, such as talk. The edit does not linger into them.
+        borders: times of the borders between passages (stretches with one kind of sound), each normalised separately.
+        ambiences: the indices of the passages that are clearly not noise, and so are shown even if they are faint.
+        unchanged: the time spans of passages without an effect, such as speech. The edit is not held into them.
     """
 
     sound: Sound | None
@@ -138,7 +138,7 @@ class AlignedSound:
 
     @cached_property
     def given_times(self) -> np.ndarray | None:
-        """``sound.times`` in seconds like ``times``, or None if onsets are detected."""
+        """The onsets in ``sound.times``, in seconds from the first frame, or None if onsets are detected."""
         given = parse_times(self.config.times)
         return None if given is None else np.array(given) - self.began
 
@@ -154,13 +154,13 @@ class AlignedSound:
 
     @property
     def moments(self) -> np.ndarray:
-        """Seconds into the sound at each of the times."""
+        """The position in the recording at each of ``times``, in seconds."""
         moments = self.times - self.config.offset
         return moments % self.sound.duration if self.sound and self.config.loop else moments
 
     @cached_property
     def piece(self) -> Piece:
-        """The music around the frames, or a steady beat without a sound. Its seconds go on when the sound repeats."""
+        """The analysis of the music around the frames, or a steady beat without a sound. Its times do not wrap when it loops."""
         first = -self.config.offset
         begin = MUSIC_BLOCK * math.floor((first - MUSIC_CONTEXT_SECONDS) / MUSIC_BLOCK)
         end = MUSIC_BLOCK * math.ceil((first + self.duration + MUSIC_CONTEXT_SECONDS) / MUSIC_BLOCK)
@@ -181,7 +181,7 @@ class AlignedSound:
         return Piece.of(resample(around, SAMPLE_RATE).samples[0], begin)
 
     def beats(self) -> np.ndarray:
-        """Return the beats that are followed, in seconds like ``times``."""
+        """Return the beats that the edit follows, in seconds from the first frame."""
         if self.given_times is not None:
             return self.given_times
         piece = self.piece
@@ -190,13 +190,13 @@ class AlignedSound:
 
     @cached_property
     def during(self) -> list[Span]:
-        """``sound.during`` in seconds like ``times``. What is there when the video begins does not fade in."""
+        """The spans of ``sound.during``, in seconds from the first frame. A span that starts with the video has no fade-in."""
         spans = parse_during(self.config.during) or [(0.0, math.inf)]
         return [((begin or -math.inf) - self.began, end - self.began) for begin, end in spans]
 
     @property
     def presence(self) -> np.ndarray:
-        """How far each frame is within :attr:`during`, by ``sound.transition``."""
+        """A weight per frame: 1 within :attr:`during` and 0 outside, with fades of ``sound.transition`` seconds."""
         return presence(self.during, self.times, self.config.transition, self.config.transition)
 
     def strength(self) -> tuple[Sound | None, np.ndarray]:
@@ -213,7 +213,7 @@ class AlignedSound:
 
     @cached_property
     def loudness(self) -> tuple[Sound | None, np.ndarray]:
-        """The result of :meth:`strength` before the user's settings have :meth:`shaped` it."""
+        """The result of :meth:`strength` before :meth:`shaped` applies the user's settings."""
         if self.sound is None:
             return None, np.ones(len(self.times), np.float32)
         heard, loudness = self._envelope(self.sound)
@@ -229,7 +229,7 @@ class AlignedSound:
 
     @property
     def without_noise(self) -> Sound | None:
-        """The sound along the frames in which onsets are found. Speech and microphone noise over it are turned down."""
+        """The sound along the frames, for onset detection. Speech and microphone noise are turned down."""
         if self._ducked is None:
             return self.loudness[0]
         return self._muted_outside_during(self._along_frames(self._ducked))
@@ -258,7 +258,7 @@ class AlignedSound:
         return self._noises[1]
 
     def _context(self) -> Sound:
-        """Return the part of the normalised recording that the ear hears around the frames."""
+        """Return the part of the normalised recording around the frames that is passed to the classifier."""
         assert self.sound is not None
         once, full = self.played_once(), _normalised(self.sound)
         around, before = once._around(full, CONTEXT_SECONDS / 2, gain=1.0)
@@ -281,11 +281,11 @@ class AlignedSound:
         return replace(around, samples=samples, stretch=replace(around.stretch, level=level))
 
     def for_ear(self) -> AlignedSound:
-        """Return the first play of the sound without its microphone noise, which would be heard as thunder or knocks."""
+        """Return the sound for the classifier: not looped, and without microphone noise, which sounds like thunder or knocks."""
         if (gains := self.microphone_noise.gains) is None:
             return self.played_once()
         around = self._context()
-        samples = fill_drowned(around.samples, around.sample_rate, gains)
+        samples = replace_noisy(around.samples, around.sample_rate, gains)
         return replace(self.played_once(), sound=replace(around, samples=samples))
 
     @property
@@ -296,26 +296,26 @@ class AlignedSound:
         )
 
     def played_once(self) -> AlignedSound:
-        """Move the frames of a sound that repeats into its first play, so that every play is heard alike."""
+        """Map the frames of a looping sound into its first repetition, so that all repetitions are classified alike."""
         if self.sound is None or not self.config.loop:
             return self
         config = self.config.model_copy(update={"offset": 0.0, "loop": False})
         return replace(self, config=config, times=self.moments, duration=self.sound.duration)
 
     def with_brief_onsets(self, loudness: np.ndarray) -> np.ndarray:
-        """Raise a loudness at onsets that are too short to count in it, such as claps between words."""
+        """Raise a loudness envelope at onsets that are too short to register in it, such as claps between words."""
         heard, config = self.without_noise, self.config
         if self.sound is None or heard is None or config.band or self.given_times is not None:
             return loudness
         level, onsets = full_level(self._ducked or self.sound), onset_times(heard)
         decibels = onset_levels(heard, onsets, level.reference / level.peak)
-        deserved = np.clip(1 + decibels / config.envelope_range, 0, 1) ** config.envelope_curve
+        targets = np.clip(1 + decibels / config.envelope_range, 0, 1) ** config.envelope_curve
         raised = loudness.copy()
-        for onset, strength in zip(onsets, np.minimum(deserved, GIVEN_STRENGTH), strict=True):
+        for onset, strength in zip(onsets, np.minimum(targets, GIVEN_STRENGTH), strict=True):
             begins = onset + ONSET_LEAD
             ages = np.array([0, MOMENT, -np.log(UNSEEN) * config.release])
             first, stop, end = np.searchsorted(self.times, begins + ages)
-            if loudness[first:stop].max(initial=0) < strength * UNDERRATED_SHARE:
+            if loudness[first:stop].max(initial=0) < strength * RAISE_BELOW_RATIO:
                 decay = np.exp((begins - self.times[first:end]) / max(config.release, 1e-3))
                 raised[first:end] = np.maximum(raised[first:end], strength * decay)
         return raised
@@ -343,7 +343,7 @@ class AlignedSound:
         config, offset = self.config, self._offset(sound)
         heard = fit_sound(sound, self.duration, offset_s=offset, gain=config.gain, loop=config.loop)
         if config.loop and 0 < config.offset <= min(self.during)[0] + CUT:
-            # Rounds before its first are never heard, and must not echo into it.
+            # Mute the loop before its start: that part is never played, and must not leak into the envelope.
             heard.samples[:, : round(config.offset * heard.sample_rate)] = 0
         return heard
 
@@ -371,7 +371,9 @@ class AlignedSound:
             reference = max(full_level(in_band(full, *band)).reference, FAINT_BAND * reference)
         elif self.borders:
             numbers = range(len(self.borders) + 1)
-            ranges = [config.envelope_range + FAINTER * (n in self.ambiences) for n in numbers]
+            ranges = [
+                config.envelope_range + AMBIENCE_MARGIN_DB * (n in self.ambiences) for n in numbers
+            ]
             driving = levelled(driving, self.borders, config.gain * reference, ranges)
         followed = parse_envelope(config.envelope)[0]
         return heard, envelope(
@@ -387,7 +389,7 @@ class AlignedSound:
         )
 
     def _pulsed(self, loudness: np.ndarray) -> np.ndarray:
-        """Let a strength leap up at each beat, and fall until the next. Where the music has no beat, it stays as it is."""
+        """Make a strength jump at each beat and decay until the next. Where the music has no beat, it is unchanged."""
         config = self.config
         beats = np.array([-np.inf, *self.beats()])
         ages = self.times - beats[np.searchsorted(beats, self.times, "right") - 1]
@@ -402,10 +404,10 @@ class AlignedSound:
     def for_network(
         self, sample_rate: int, window_seconds: float, *, inside: bool = False
     ) -> tuple[np.ndarray, np.ndarray, float | None]:
-        """Return the mono samples around the frames, the times in them, and the window that the settings ask for.
+        """Return the mono samples around the frames, the frame times within those samples, and the configured window length.
 
-        Sound before and after the video counts too. Where the sound has not begun or is over, its nearest part counts, since
-        silence would hide its kind.
+        Sound before and after the video is included. Times outside the sound are clamped to it, since silence would hide its
+        class.
 
         Args:
             window_seconds: the network's own window.
@@ -420,7 +422,7 @@ class AlignedSound:
         return resample(around.mono(), sample_rate).samples[0], times, config.window or None
 
     def _around(self, sound: Sound, seconds: float, gain: float) -> tuple[Sound, float]:
-        """Return a sound with up to some seconds on either side of the frames, and how long before them it begins."""
+        """Cut out the sound under the frames plus a margin of up to ``seconds`` on each side. Also return the leading margin."""
         offset, loop = self._offset(sound), self.config.loop
         before = after = seconds
         if not loop:

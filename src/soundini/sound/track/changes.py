@@ -17,20 +17,20 @@ QUICKEST = 0.25
 _CONTEXT_SECONDS = 3.0
 """Length of the sound on either side of a border that is compared."""
 _GRID_STEPS = 4
-"""Distance between the starts, and between the ends, of the crossfades that are tried."""
+"""Grid spacing of the candidate starts and ends of a crossfade."""
 _MIN_FADE_STEPS = 12
 _MIN_UNMIXED_STEPS = 6
-"""Length for which each of the two sounds must be heard alone."""
+"""Minimum length for which each of the two sounds must be heard alone."""
 _MAX_ERROR_RATIO = 0.99
-"""Share of the error of the best cut below which a crossfade is believed."""
+"""A crossfade is accepted if its fitting error is below this fraction of the best hard cut's error."""
 _CUT_SHARE = 0.5
-"""Share of the whole change that a cut makes at once. A wave that ebbs before the cut would pass for a crossfade."""
+"""A jump by this fraction of the total change means a hard cut. Otherwise an ebbing wave would pass for a crossfade."""
 
 
 def time_change(sound: Sound, begin: float, border: float, end: float) -> Span:
-    """Return the seconds between which one passage of a sound gives way to the next.
+    """Return the start and the end, in seconds, of the transition between two passages of a sound.
 
-    The spectrum around their border is fitted as a mixture of two steady ones, by cuts and by crossfades of all lengths.
+    The spectra around ``border`` are fitted as a mixture of two steady spectra, trying cuts and crossfades of all lengths.
     """
     begin, end = max(begin, border - _CONTEXT_SECONDS), min(end, border + _CONTEXT_SECONDS)
     count, at = int((end - begin) / STEP), round((border - begin) / STEP)
@@ -49,18 +49,18 @@ def time_change(sound: Sound, begin: float, border: float, end: float) -> Span:
 
 
 def _steepest(levels: np.ndarray, border: int) -> float:
-    """Return the largest share of the difference between two passages that lies within two steps near their border."""
-    whole = levels[border:].mean(0) - levels[:border].mean(0)
+    """Return the largest change within two steps near a border, as a fraction of the difference between the two passages."""
+    change = levels[border:].mean(0) - levels[:border].mean(0)
     near = (
         levels[border - _MIN_UNMIXED_STEPS : border + _MIN_UNMIXED_STEPS]
-        @ whole
-        / (whole @ whole + 1e-9)
+        @ change
+        / (change @ change + 1e-9)
     )
     return float((near[2:] - near[:-2]).max())
 
 
 def _crossfade_error(levels: np.ndarray, first: int, stop: int) -> float:
-    """Return the mean square error of log spectra as a linear crossfade over some steps."""
+    """Return the mean square error of modelling log spectra as a linear crossfade from step ``first`` to ``stop``."""
     new = np.interp(np.arange(len(levels)) + 0.5, (first, stop), (0, 1))[:, None]
     before, after = np.exp(levels[:first].mean(0)), np.exp(levels[stop:].mean(0))
     return float(np.square(levels - np.log((1 - new) ** 2 * before + new**2 * after)).mean())

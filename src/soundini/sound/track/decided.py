@@ -32,6 +32,6 @@ class Decided:
     stems: list[PlacedStem]
 
     def along(self, aligned: AlignedSound) -> SoundTrack:
-        """Return the track of a sound with these classes. Only its loudness is measured again."""
+        """Rebuild the :class:`SoundTrack` of a sound from the stored classes. Only the loudness is measured again."""
         kept = {n: value for n, value in vars(self).items() if n not in ("regions", "stems")}
         return SoundTrack(aligned, *aligned.strength(), **kept, is_final=True)

@@ -20,13 +20,13 @@ from soundini.sound.hearing.triggers import all_triggers, broken_effects
 from soundini.sound.track.names import class_of, sayable, snowy_forms, synonyms
 
 CLOSE_RATIO = 0.25
-"""Fraction of the likeliest guess from which another is close to it."""
+"""A guess is close if its probability is at least this fraction of the likeliest guess's."""
 UNSURE = 0.6
-"""Probability of the likeliest effect below which a passage is unclear. Between 0.5 and 0.6, half of the guesses are wrong."""
+"""Minimum probability of the likeliest effect for a passage to be clear. Between 0.5 and 0.6, half of the guesses are wrong."""
 MIN_RIVAL_SHARE = 0.02
-"""Probability from which a guess that suits the region replaces an unsure one that does not."""
+"""Minimum probability for a guess that suits the region to replace an uncertain guess that does not."""
 SHORTEST_PASSAGE = 0.5
-"""Seconds that a kind must lead between two others to be shown."""
+"""Minimum duration, in seconds, of a passage between two others. A shorter passage joins the previous one."""
 
 Table = Mapping[str, SoundClass]
 
@@ -37,7 +37,7 @@ def runs_of(keys: Iterable[Hashable]) -> list[list[int]]:
 
 
 def with_effects(table: Table, effects: Iterable[str]) -> dict[str, SoundClass]:
-    """Add a row for each of some effects that no class has, such as snow or a plug-in's. Its words say what it looks like."""
+    """Add a row for each given effect that no class has, such as snow or a plug-in's. Its synonyms become the row's phrases."""
     rows = dict(table)
     known = {row.effect for row in table.values()}
     for name in effects:
@@ -51,12 +51,12 @@ def with_effects(table: Table, effects: Iterable[str]) -> dict[str, SoundClass]:
 def decided(
     tags: np.ndarray, effects: Sequence[str], times: np.ndarray, table: Table, parts: Sequence[str]
 ) -> list[SoundClass]:
-    """Choose one class for each passage, and return that of each frame. A kind that returns keeps its class, if that is close.
+    """Choose one class per passage, and return the class of each frame. A recurring kind reuses its earlier class if close.
 
     Args:
         tags: the shares of the table's classes, ``[T, classes]``.
         effects: the likeliest effect of each frame.
-        parts: the parts of the scene of which the region consists; empty if the region is not to count.
+        parts: the parts of the scene that make up the region; empty to ignore the region.
     """
     rows = list(table.values())
     undrawn = (tags * [row.effect == SAMPLED for row in rows]).argmax(1)
@@ -64,7 +64,7 @@ def decided(
     chosen: list[SoundClass] = []
     first_of_kind: dict[str, SoundClass] = {}
     for run in runs_of(kinds):
-        # While one sound fades into the next, the second guess of both can lead.
+        # During a crossfade, the runner-up of both sounds can briefly be the likeliest.
         is_inside = chosen and run[-1] + 1 < len(times)
         if is_inside and times[run[-1] + 1] - times[run[0]] < SHORTEST_PASSAGE:
             chosen += chosen[-1:] * len(run)
@@ -84,7 +84,7 @@ def _choose(
     kinds = np.array([row.kind for row in rows])
     suits = np.array([_suits(row, parts) for row in rows])
     if kind != NO_EFFECT and not suits[kinds == kind].any():
-        # An edit that only draws has no models for the others.
+        # An edit that only draws effects has no diffusion model for the sampled classes.
         barred = {NO_EFFECT, SAMPLED} if kind in all_triggers() else {NO_EFFECT}
         rivals = [row.kind for row in rows if _suits(row, parts) and row.effect not in barred]
         share = shares[kinds == kind].sum()
@@ -129,13 +129,13 @@ def said_shares(
     likeliest: Sequence[str],
     parts: Sequence[str],
 ) -> np.ndarray:
-    """Return the share of each class at some moments as the user gives them, ``[moments, classes]``.
+    """Convert ``said``, a value of ``sound.heard_as``, to class weights at the given moments, ``[moments, classes]``.
 
     An effect is shown by its first class that suits the region.
 
     Args:
-        table: has a row for each effect that is said.
-        likeliest: the classes that are heard, in this order. ``sampled`` means the first of them that no effect draws.
+        table: must have a row for each effect in ``said``.
+        likeliest: the predicted classes, the likeliest first. The word ``sampled`` selects the first that no effect draws.
     """
     columns = {}
     for word, name in meanings(said, table).items():

@@ -20,19 +20,19 @@ from soundini.sound.hearing.spectra import RATE
 _STEP = 0.05
 """Seconds between two measurements of a level."""
 _BREATH_SECONDS = 1.5
-"""Length of the longest pause within one talk. The sound stays down through the pause, or it would pump."""
+"""Maximum pause within one stretch of speech. The sound stays ducked through such pauses, to avoid pumping."""
 _MIN_VOICE_RMS = 10 ** (-50 / 20)
-"""A fainter voice belongs to the background."""
+"""Minimum level of a voice. A fainter voice is treated as background."""
 _LEVEL_QUANTILE = 0.8
 """Quantile of the levels at which a voice and a sound are compared."""
 _MARGIN_DB = 12.0
-"""Distance by which a sound stays below a voice."""
+"""Decibels by which the sound is kept below a voice."""
 _MAX_REDUCTION_DB = 20.0
 _ATTACK_SECONDS, _RELEASE_SECONDS = 0.3, 0.8
 
 
 class Talk(NamedTuple):
-    """A time in which somebody talks, in seconds, and the level (RMS) of the syllables."""
+    """A stretch of speech: its start and end in seconds, and the RMS level of its syllables."""
 
     begin: float
     end: float
@@ -41,7 +41,7 @@ class Talk(NamedTuple):
 
 @once_per_file()
 def talk_of(video: Path, track: int, start: Fraction, end: Fraction) -> list[Talk]:
-    """Find the talk between two seconds of a video. The times in the result count from ``start``.
+    """Find the speech between two times of a video, in seconds. The returned times are relative to ``start``.
 
     Args:
         track: as for :func:`soundini.media.decoding.decode`.
@@ -62,9 +62,9 @@ def talk_of(video: Path, track: int, start: Fraction, end: Fraction) -> list[Tal
 
 
 def duck_curve(sound: Sound, talks: Sequence[Talk]) -> list[tuple[float, float]]:
-    """Return the corners of the gain that keeps a sound well below some talks, each as a second and decibels.
+    """Return the keyframes ``(seconds, decibels)`` of the gain that keeps a sound well below the speech.
 
-    The gain is constant during a whole talk, so that a wave still swells under it.
+    The gain is constant within each stretch of speech, so that a wave still swells under it.
     """
     levels = _levels(sound.samples, sound.sample_rate)
     corners = []
@@ -83,7 +83,7 @@ def duck_curve(sound: Sound, talks: Sequence[Talk]) -> list[tuple[float, float]]
 
 
 def ducked(sound: Sound, talks: Sequence[Talk]) -> Sound:
-    """Return a sound after its :func:`duck_curve`."""
+    """Apply the :func:`duck_curve` to a sound."""
     if not (corners := duck_curve(sound, talks)):
         return sound
     seconds, decibels = np.array(corners).T

@@ -1,7 +1,7 @@
-"""Compute how a sampled edit follows its sound from frame to frame: its level, its onsets and its motion.
+"""Compute how a diffusion edit follows its sound from frame to frame: its level, its onsets and its motion.
 
-The sound's *picture* is what is shown for it, such as a sea, and a *look* is the table's description of a picture. The *driver*
-is the sound that sets the *strength* of the edit, from 0 to 1.
+A *look* describes what is shown for a sound, such as a sea. The *driver* is the sound whose loudness sets the *strength* of the
+edit, from 0 to 1.
 """
 
 from dataclasses import dataclass, replace
@@ -31,26 +31,26 @@ from soundini.sound.track.push import Push
 
 MIN_ONSET_RISE = 0.2
 RISE_SECONDS = 0.3
-"""In a steady sound, an onset counts if the strength rises so much in so long. The crackles of a fire do not."""
+"""In a steady sound, an onset needs a rise of ``MIN_ONSET_RISE`` within this time. The crackles of a fire rise less."""
 COOLING_SECONDS = (0.1, 1.1)
-"""Times after an onset between which an explosion turns to smoke, while the sound is at about half of its peak."""
+"""Start and end of an explosion's turn to smoke, in seconds after the onset, if the sound stays at about half of its peak."""
 BRIEF_ATTACK = 0.05
-"""Seconds in which the envelope of the pipeline rises. Looking further ahead would flatten a swell."""
+"""Attack time of the diffusion pipeline's envelope, in seconds. A longer look-ahead would flatten a swell."""
 LINGERS = 1.5
-"""Seconds for which a picture outlasts its sound before it fades."""
+"""Seconds for which the edit is held after its sound ends, before it fades."""
 FADE_OUT_SECONDS = 0.45
-"""Time in which a picture leaves if talk or silence follows."""
+"""Length of the fade-out if speech or silence follows."""
 QUIET_SHARE = 0.15
-"""Fraction of the highest strength below which a frame keeps the picture of the sound before."""
+"""Frames below this fraction of the maximum strength keep the look of the preceding sound."""
 AVERAGED_SECONDS = 1.5
 FULL_FROM = 0.1
-"""Level below which an edit fades out."""
+"""Minimum level at which an edit is fully present. Below it, the edit fades out."""
 FORESIGHT_SECONDS = 1.5
-"""Time by which the classifier reports a bang before it happens."""
+"""Maximum time by which the classifier may report a bang too early."""
 LASTING = ("still", "soft")
-"""Treatments of the pictures that do not follow quick changes of the loudness, such as meadows and clouds."""
+"""Treatments (compositing modes) of the looks that ignore quick changes of loudness, such as meadows and clouds."""
 STRIKING = ("explosion", "thunderstorm")
-"""Treatments of the pictures that use the onsets of the drawn effects with the same names."""
+"""Treatments of the looks that use the onsets of the drawn effects of the same name."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -58,16 +58,16 @@ class Dynamics:
     """The time, class, level and onset of each of ``T`` frames. Slicing changes no frame's values.
 
     Args:
-        times: second of the video at which a frame begins, and ``durations`` the seconds that it lasts.
-        look: the frame's :class:`~soundini.sound.hearing.table.Look`, which is a row of the table unless words replace the sound.
-        heard: the frame from whose sound the look was chosen. In a pause, that is an earlier frame.
-        level: the strength, in [0, 1]. At an onset, and at the beginning, it takes no time to rise.
+        times: start of each frame in the video, in seconds; ``durations`` holds the frames' lengths.
+        look: the frame's :class:`~soundini.sound.hearing.table.Look`: a row of the table of sound classes, or a text's look.
+        heard: index of the frame whose sound selected the look. In a pause, that is an earlier frame.
+        level: the strength, in [0, 1], with an instant attack at each onset and in the first frame.
         held: the level, held through pauses.
         is_hit: whether an onset falls into a frame. Jobs store it under this name.
         age: seconds since the last onset, or since the sound began.
-        peak: the highest level since then.
+        peak: the maximum level since that onset.
         smoke: how far an explosion has cooled, from 0 to 1. It takes less time if the sound dies quickly.
-        flowing: the :class:`~soundini.sound.hearing.looks.Flowing` of a surface.
+        flowing: the motion of the surface, as a :class:`~soundini.sound.hearing.looks.Flowing`.
         push: how hard the sound drives the motion; None if ``sampling.aids`` is off, or if a job began without it.
         curve: the user's curve, from 0 to 1, if the envelope has one.
     """
@@ -99,7 +99,7 @@ class Dynamics:
         attack: float = FULL_AFTER,
         push: Push | None = None,
     ) -> Dynamics:
-        """Compute the dynamics of a sound along some frames.
+        """Compute the dynamics of a sound along a range of frames.
 
         Args:
             edges: the times of the frames, and the end of the last.
@@ -152,7 +152,7 @@ class Dynamics:
         return replace(self, **{n: x[rows] for n, x in vars(self).items() if x is not None})
 
     def ease_lasting(self, driver: AlignedSound) -> Dynamics:
-        """Let still and soft pictures last through pauses, and grow slowly. A curve that the user drew stays as it is."""
+        """Hold still and soft looks through pauses, and slow their rise. A curve that the user drew is unchanged."""
         lasts = np.isin(treatments_of(self.look), LASTING) & may_linger(driver)
         eased = limit_rise(self.held, self.times, driver.config.transition).astype(self.held.dtype)
         level, held = (np.where(lasts, eased, each) for each in (self.level, self.held))
@@ -160,17 +160,17 @@ class Dynamics:
 
     @property
     def travel(self) -> np.ndarray:
-        """How far the picture has moved by itself (right, down), in sizes of the region, ``[T, 2]``."""
+        """The distance that the look's own motion has covered (right, down), in units of the region's size, ``[T, 2]``."""
         return np.array([each.travel for each in self.flowing])
 
     @property
     def force(self) -> np.ndarray:
-        """How hard the sound pushes, from -1 to 1."""
+        """How hard the sound drives the motion, from -1 (softest) to 1 (loudest)."""
         return self.push.force if self.push else np.zeros(len(self.times))
 
     @property
     def clock(self) -> np.ndarray:
-        """The seconds for which the picture has moved."""
+        """The animation time of each frame, in seconds. It runs faster while the sound is loud."""
         return self.push.clock if self.push else self.times
 
 
@@ -203,7 +203,7 @@ def _since_onset(times: np.ndarray, level: np.ndarray) -> np.ndarray:
 
 
 def last_heard(strength: np.ndarray) -> np.ndarray:
-    """Return for each frame the latest frame that is loud enough to classify. Frames before the first loud one get that one."""
+    """Return, for each frame, the latest frame that is loud enough to classify. Leading quiet frames get the first loud frame."""
     heard = np.flatnonzero(strength >= QUIET_SHARE * strength.max())
     return heard[(np.searchsorted(heard, np.arange(len(strength)), "right") - 1).clip(0)]
 
@@ -223,17 +223,17 @@ def held_strength(strength: np.ndarray, times: np.ndarray, driver: AlignedSound)
 
 
 def arrival(dynamics: Dynamics, config: SoundConfig, *, is_stem: bool) -> np.ndarray:
-    """Return how far a picture has arrived in each frame, from 0 to 1. It takes as long as a curve of the user's says.
+    """Return the progress of a look's fade-in and fade-out in each frame, from 0 to 1. A user's curve overrides the timing.
 
     Args:
-        is_stem: whether the picture is one of several, and comes and goes with its passages, whatever the loudness.
+        is_stem: whether the sound shows several looks in turn. Each then follows its passages, whatever the loudness.
     """
     times, curve = dynamics.times, dynamics.curve
     if curve is None:
         curve = np.ones_like(dynamics.held)
     elif parse_envelope(config.envelope)[0] == "off":
         return dynamics.held
-    # The sound arrives as it would without the curve. Where that is nearly 0, the level does not tell how loud the sound is.
+    # Divide the user's curve out of the level. Where the curve is nearly 0, the loudness is unknown and taken as full.
     level = np.divide(dynamics.held, curve, out=np.ones_like(curve), where=curve > FULL_FROM)
     present = np.minimum(level / FULL_FROM, 1)
     if is_stem:
@@ -244,20 +244,20 @@ def arrival(dynamics: Dynamics, config: SoundConfig, *, is_stem: bool) -> np.nda
     for first, stop in runs(present > 0):
         rows = slice(max(0, first - 1), stop + 1)
         seconds = config.transition
-        if first and stop < len(times):  # a short one is still shown in full
+        if first and stop < len(times):  # a short run still reaches 1
             seconds = min(seconds, (times[stop] - times[first]) / 3)
         rising = limit_rise(present[rows], times[rows], seconds)
         rising = np.where(
             has_begun[rows].cumsum(), present[rows], rising
-        )  # or a bolt would be faint
+        )  # a bolt during the fade-in would be faint
         arrived[rows] = _limit_fall(rising, times[rows], seconds)
     return curve * arrived.clip(0, 1)
 
 
 def limit_rise(values: np.ndarray, times: np.ndarray, seconds: float) -> np.ndarray:
-    """Let values take at least so long to rise by 1."""
-    spread = (times - times[0]) / max(seconds, 1e-6)
-    return np.minimum(values, np.minimum.accumulate(values - spread) + spread + 1e-9)
+    """Limit the slope, so that a rise by 1 takes at least ``seconds``."""
+    ramp = (times - times[0]) / max(seconds, 1e-6)
+    return np.minimum(values, np.minimum.accumulate(values - ramp) + ramp + 1e-9)
 
 
 def _limit_fall(values: np.ndarray, times: np.ndarray, seconds: float) -> np.ndarray:
@@ -265,7 +265,7 @@ def _limit_fall(values: np.ndarray, times: np.ndarray, seconds: float) -> np.nda
 
 
 def _gather_storm(held: np.ndarray, is_bolt: np.ndarray, driver: AlignedSound) -> np.ndarray:
-    """Let a storm gather before a bolt, so that its sky does not jump."""
+    """Ramp the level up before each lightning bolt, so that the stormy sky does not appear abruptly."""
     held, times, seconds = held.copy(), driver.times, driver.config.transition
     for bolt in np.flatnonzero(is_bolt & may_linger(driver)).tolist():
         before = slice(times.searchsorted(times[bolt] - seconds, "right"), bolt)
@@ -281,12 +281,12 @@ def may_linger(driver: AlignedSound) -> bool:
 
 
 def class_shares(track: SoundTrack) -> np.ndarray:
-    """Return how much each frame of a material is to show each class of the table, ``[T, classes]``."""
+    """Return the smoothed weight of each sound class in each frame of a material, ``[T, classes]``."""
     return normalised(steadied(track.chosen_classes.shares, track))
 
 
 def steadied(rows: np.ndarray, track: SoundTrack) -> np.ndarray:
-    """Average rows over :data:`AVERAGED_SECONDS` seconds, the loud moments most. A pause is not another sound."""
+    """Average per-frame rows over :data:`AVERAGED_SECONDS`, weighted by loudness, so that a pause does not change the class."""
     count = len(rows)
     reach = min(round(AVERAGED_SECONDS / 2 * count / max(track.aligned.duration, 1e-3)), count)
     weighted = (rows * (track.strength[:, None] ** 2 + 1e-3)).astype(np.float32)

@@ -1,6 +1,6 @@
 """Find a faint ambience, such as crickets or light rain, before the loud part of a recording, and raise its level.
 
-By its level alone, such an opening would count as silence, and the edit would show nothing until the loud part begins.
+By its level alone, such an opening would be treated as silence, and the edit would show nothing until the loud part begins.
 """
 
 from dataclasses import replace
@@ -10,7 +10,7 @@ import numpy as np
 from soundini.media.loudness import full_level, levelled
 from soundini.media.meter import HOP, MOMENT, SILENT_BELOW, HopStatistics
 from soundini.media.sound import Sound, resample
-from soundini.sound.hearing.ambience import FAINTER, is_ambience
+from soundini.sound.hearing.ambience import AMBIENCE_MARGIN_DB, is_ambience
 from soundini.sound.hearing.ear import embedded_ear
 from soundini.sound.hearing.table import Kinds
 from soundini.sound.hearing.windows import STEP
@@ -18,19 +18,19 @@ from soundini.sound.hearing.windows import STEP
 LONG_SILENCE_SECONDS = 1.0
 """An opening that is quiet for longer than this is either skipped or raised."""
 LONGEST_AMBIENCE_SECONDS = 60.0
-"""Length of the end of a quiet opening that is searched for an ambience."""
+"""Only this many seconds at the end of a quiet opening are searched for an ambience."""
 _RAISED_BELOW_DB = 6.0
-"""Distance of a raised ambience from the full level, so that the loud part still stands out."""
+"""Decibels by which a raised ambience stays below the recording's reference level, so that the loud part still stands out."""
 
 
 def seconds_before_ambience(opening: Sound, reference: float) -> float:
-    """Return the seconds before the ear recognises an audible ambience in a quiet opening, or the whole duration.
+    """Return the time at which an audible ambience starts in a quiet opening, or the opening's duration if there is none.
 
     Args:
-        reference: the full level of the whole recording, linear.
+        reference: the reference loudness of the whole recording, as a linear amplitude.
     """
     levels = HopStatistics.of(opening.samples, opening.sample_rate).rms(MOMENT)
-    is_audible = levels >= reference * 10 ** (-(SILENT_BELOW + FAINTER) / 20)
+    is_audible = levels >= reference * 10 ** (-(SILENT_BELOW + AMBIENCE_MARGIN_DB) / 20)
     audible_times = np.flatnonzero(is_audible) * HOP / opening.sample_rate
     if not len(audible_times) or opening.duration - audible_times[0] < LONG_SILENCE_SECONDS:
         return opening.duration
@@ -59,5 +59,5 @@ def raise_faint_opening(sound: Sound) -> Sound:
         opening.shape[1] / sound.sample_rate,
     )
     target = level.reference * 10 ** (-_RAISED_BELOW_DB / 20)
-    raised = levelled(sound, borders, target, (0, SILENT_BELOW + FAINTER, 0))
+    raised = levelled(sound, borders, target, (0, SILENT_BELOW + AMBIENCE_MARGIN_DB, 0))
     return replace(sound, samples=raised.samples)

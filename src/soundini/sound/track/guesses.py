@@ -12,12 +12,12 @@ from soundini.sound.hearing.table import SoundClass, read_table
 from soundini.sound.track.passages import Passage
 
 _MAX_GUESSES = 3
-_LEAST_SHARE = 0.01
+_MIN_SHARE = 0.01
 
 
 @dataclass(frozen=True)
 class Guess:
-    """What a passage may be.
+    """One candidate class for a passage. ``share`` is its probability.
 
     Args:
         name: the kind of sound, as ``soundini hear`` prints it.
@@ -38,7 +38,7 @@ class Guess:
 
     @property
     def said(self) -> str:
-        """The text to print. That is the name, unless ``--heard-as`` with the name would give another picture."""
+        """The text to print: ``name``, or ``word`` if ``--heard-as`` with ``name`` would show something else."""
         first = next((row for row in read_table().values() if row.effect == self.name), None)
         return self.name if first is None or phrase_of(first) == self.picture else self.word
 
@@ -50,6 +50,6 @@ def guesses_of(passage: Passage, chosen: SoundClass) -> tuple[Guess, ...]:
     for name in track.predicted_classes.weighted(track.strength):
         rows.setdefault(track.table[name].kind, track.table[name])
     likely = ((rows[kind], share) for kind, share in track.summary.items() if kind in rows)
-    return tuple(Guess.of(row, share) for row, share in likely if share >= _LEAST_SHARE)[
+    return tuple(Guess.of(row, share) for row, share in likely if share >= _MIN_SHARE)[
         :_MAX_GUESSES
     ]

@@ -16,7 +16,7 @@ from soundini.media.sound import Sound
 from soundini.sound.hearing.ear import Ear
 from soundini.sound.hearing.events import BANGS
 from soundini.sound.hearing.listener import NO_EFFECT, Listener
-from soundini.sound.hearing.table import SAMPLED, SoundClass, check_typing, read_table
+from soundini.sound.hearing.table import SAMPLED, SoundClass, check_typos, read_table
 from soundini.sound.hearing.triggers import all_triggers, find_trigger
 from soundini.sound.track.align import AlignedSound, PlacedSound
 from soundini.sound.track.deciding import decided, meanings, said_shares, with_effects
@@ -29,14 +29,14 @@ from soundini.sound.track.names import (
 )
 
 MOMENT_SECONDS = 0.25
-"""Seconds between two moments whose classes are listed, in a sound of up to two minutes."""
+"""Interval at which :func:`hear` classifies a sound of up to two minutes. Longer sounds get longer intervals."""
 MAX_MOMENTS = 480
 UNNAMED_WEIGHT = 0.03
 """Weight of effects that the sound's name does not mention, if it mentions one."""
 NO_EFFECT_WEIGHT = 0.3
-"""Weight of "no effect" then: a name chooses between effects, but hardly says that there is one."""
+"""Weight of "no effect" if the name mentions an effect. A name chooses between effects, but is weak evidence against speech."""
 AMBIENCE_SHARE = 0.47
-"""Share of an ambience under a bang. The cue sheet favours the likeliest effect, and leaves it about 0.3."""
+"""Weight of an ambience under a bang. Drawing later favours the likeliest effect, which reduces this to about 0.3."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -64,7 +64,7 @@ class Classes:
 
 @dataclass(frozen=True, eq=False)
 class SoundTrack:
-    """The sound of each frame.
+    """The strength and the sound classes of each frame.
 
     Args:
         sound: the sound as it is heard along the frames, or None if the effect has none.
@@ -97,7 +97,7 @@ class SoundTrack:
 
     @property
     def mean_predicted(self) -> dict[str, float]:
-        """The mean of :attr:`predicted_effects`, in which each frame counts by its strength."""
+        """The mean of :attr:`predicted_effects`, weighted by each frame's strength."""
         return self.predicted_effects.weighted(self.strength)
 
     @property
@@ -106,7 +106,7 @@ class SoundTrack:
 
     @property
     def summary(self) -> dict[str, float]:
-        """:attr:`mean_predicted`, with the classes that no effect draws by their own names."""
+        """Like :attr:`mean_predicted`, but with ``SAMPLED`` split into its individual classes."""
         shares = self.mean_predicted
         if shares.pop(SAMPLED, 0):
             predicted_classes = self.predicted_classes.weighted(self.strength)
@@ -119,17 +119,17 @@ class SoundTrack:
 
     @property
     def main_class(self) -> SoundClass | None:
-        """The class that is chosen most, if the listener has a table."""
+        """The chosen class with the largest total weight, or None if the listener has no table."""
         return next(map(self.table.get, self.chosen_classes.weighted(self.strength + 1e-6)), None)
 
     @property
     def phrase(self) -> str:
-        """What the table shows for :attr:`main_class`; empty for speech and silence."""
+        """The phrase that describes what is shown for :attr:`main_class`; empty for speech and silence."""
         row = self.main_class
         return row.phrases[0] if row and row.effect != NO_EFFECT else ""
 
     def at(self, frames: list[int]) -> SoundTrack:
-        """Return what is known of some frames. The samples stay whole."""
+        """Select frames from the per-frame arrays. The audio is not trimmed."""
         return replace(
             self,
             aligned=replace(self.aligned, times=self.aligned.times[frames]),
@@ -142,7 +142,7 @@ class SoundTrack:
         )
 
     def select(self, frames: list[int], span: tuple[float, float]) -> SoundTrack:
-        """Return the track of some frames, which last from one second of the track to another."""
+        """Select frames, and trim the audio to ``span``, in seconds of the track."""
         sound = self.sound
         if sound is not None:
             begin, end = (round(second * sound.sample_rate) for second in span)
@@ -156,12 +156,12 @@ def listen(
     said: str = "",
     parts: Sequence[str] = (),
 ) -> SoundTrack:
-    """Measure and classify a sound along some frames.
+    """Measure and classify a sound along a range of frames.
 
     Args:
         listener: None leaves the sound unclassified.
         said: what the sound is, in the notation of ``sound.heard_as``.
-        parts: the parts of the scene of which the region consists. They decide between close guesses.
+        parts: the parts of the scene that make up the region. They decide between close guesses.
 
     Raises:
         MediaError: the sound is silent.
@@ -283,7 +283,7 @@ def says_undrawn(config: SoundConfig) -> bool:
 def _without_weak_guesses(
     predicted_effects: Classes, predicted_classes: Classes, table: Mapping[str, SoundClass]
 ) -> Classes:
-    """Drop ``SAMPLED`` where it leads only as a sum of many classes that are each less likely than a drawn effect."""
+    """Drop ``SAMPLED`` where it wins only as the sum of many classes that are each less likely than a drawn effect."""
     undrawn = predicted_classes.shares[
         :, [table[name].effect == SAMPLED for name in predicted_classes.names]
     ].max(1)
@@ -295,7 +295,7 @@ def _without_weak_guesses(
 
 
 def _effect_named(word: str) -> str:
-    """Return the name of an effect. An unknown one stays, since it may be of a plug-in that is missing here."""
+    """Resolve a word to an effect's name. An unknown word is kept, since it may name a plug-in that is not installed."""
     with suppress(ConfigError):
         return find_trigger(word).name
     return word
@@ -304,7 +304,7 @@ def _effect_named(word: str) -> str:
 def check_table(text: str) -> None:
     """Refuse a user's table that has a misspelt column, class or effect, or a class twice."""
     read_table(text, lambda word: find_trigger(word).name)
-    check_typing(text)
+    check_typos(text)
 
 
 def effects_of(listener: Listener) -> tuple[str, ...]:

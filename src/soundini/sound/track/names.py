@@ -27,7 +27,7 @@ rolling rumble rumbles rumbling rushing rustle rustling sample samples seamless 
 sound sounds soundscape splash splashing steady stereo strike strikes strong take taken test track trickle
 trickling v version wav whistling
 """
-"""Words that leave the meaning of a name before them: it rains in "rain on a roof" and "rain loop", not in "rain stick"."""
+"""Words that keep the meaning of a preceding sound name: "rain on a roof" and "rain loop" are rain, "rain stick" is not."""
 
 
 NEGATIONS = frozenset({"no", "non", "not", "without", "minus", "anti"})
@@ -46,7 +46,7 @@ MEANING_CHANGERS = {
     "waves": {"brain", "light", "micro", "radio", "sine", "sound", "square"},
     "diving": {"sky"},
 }
-"""Words before a word for a kind that give it another meaning, as in "sine wave"."""
+"""For each sound name, the preceding words that give it another meaning, as in "sine wave"."""
 DRAWN_WORDS = {
     "fireworks": "firework|firecracker",
     "applause": "confetti",
@@ -60,11 +60,11 @@ _MENTIONS = {
     "rain": "rain(?! forest)(y|ing|fall|drop|storm)?|drizzle|downpour",
     **DRAWN_WORDS,
 }
-"""Patterns by which a description asks for an effect. An effect's own words name sounds, such as a shower or snow."""
+"""Patterns that detect an effect in a text prompt. The effects' synonyms would not do: they name sounds, such as a shower."""
 
 
 def snowy_forms() -> dict[str, str]:
-    """Map each effect that looks different in snow, such as wind, to its snowy variant. No sound is heard as such a variant."""
+    """Map each effect that looks different in snow, such as wind, to its snowy variant. Variants are never predicted."""
     return {each.snowy_form_of: name for name, each in all_triggers().items() if each.snowy_form_of}
 
 
@@ -83,7 +83,7 @@ def sayable(classes: Sequence[str]) -> tuple[str, ...]:
 
 
 def class_of(word: str, classes: Iterable[str], tags: Iterable[str] = ()) -> str:
-    """Return the class that a word means, by its name or a common word for it. An error may also suggest one of the tags."""
+    """Return the class that has ``word`` as its name or synonym. ``tags`` are further names that the error may suggest."""
     known = {plain_word(name): name for name in classes}
     words = {plain_word(other): name for name in known.values() for other in synonyms(name)} | known
     for plain, snowy in snowy_forms().items():
@@ -107,15 +107,15 @@ def class_of(word: str, classes: Iterable[str], tags: Iterable[str] = ()) -> str
 def named_classes(text: str, classes: Iterable[str]) -> list[str]:
     """Return the kinds that a file's name or tags name: ``Rain_on-leaves (2)`` -> ``rain``.
 
-    A word counts only where it names the sound itself. In English the last noun of a compound says what a thing is, so a word
-    before an unknown one does not count: a "fire alarm" is an alarm.
+    A word matches only where it names the sound itself. In English the last noun of a compound says what a thing is, so a word
+    before an unknown word is ignored: a "fire alarm" is an alarm.
     """
     named = _named(text, {name: (name, *synonyms(name)) for name in all_triggers()})
     return [name for name in classes if name in named]
 
 
 def mentions(description: str, effect: str) -> bool:
-    """Return whether the description of a picture asks for an effect: "a rainy street" does, and "after the rain" does not."""
+    """Return whether a text prompt asks for an effect: "a rainy street" does, and "after the rain" does not."""
     absent = "|".join((*NEGATIONS, "after", "before"))
     text = re.sub(rf"\b({absent}) ((the|an?) )?((heavy|light) )?\w+", "", plain_word(description))
     return bool(re.search(rf"\b({_MENTIONS[effect]})s?\b", text))
@@ -143,10 +143,10 @@ def _named(text: str, words: Mapping[str, Sequence[str]]) -> set[str]:
 
 
 def _named_in(words: list[str], known: list[tuple[str, list[str]]]) -> set[str]:
-    """Return the kinds that a phrase names. It is read from its end."""
+    """Return the kinds that a phrase names, scanning it backwards."""
     named: set[str] = set()
     neutral = set(NEUTRAL_WORDS.split())
-    # A name counts only if it ends at the end of the phrase, at a neutral word, or at another name.
+    # A name matches only if the end of the phrase, a neutral word or another name follows it.
     valid_ends = {len(words)}
     for at in reversed(range(len(words))):
         if words[at] in neutral:
@@ -162,7 +162,7 @@ def _named_in(words: list[str], known: list[tuple[str, list[str]]]) -> set[str]:
 
 
 def labelled_shares(text: str, moments: Sequence[float], classes: Sequence[str]) -> np.ndarray:
-    """Return the share of each class at some moments, as the user gives them.
+    """Convert ``text``, a value of ``sound.heard_as``, to class weights at the given moments.
 
     Shape:
         returns ``[len(moments), len(classes)]``; rows add up to 1.
@@ -191,13 +191,13 @@ _COMMON_SCENE_WORDS = (
     "animal",
     "vehicle",
 )
-"""Words for what is in most pictures. The mean of their embeddings is what all texts have in common."""
+"""Words for the contents of typical scenes. Their mean embedding is subtracted, to remove what all texts have in common."""
 _MIN_COSINE = 0.3
-"""Cosine between a text and the words for a kind below which the text describes something else."""
+"""Minimum cosine similarity between a text and a kind's words for the text to describe that kind."""
 
 
 def described_kind(text: str, embed: Callable[[Sequence[str]], Any]) -> str:
-    """Return the kind whose words a text is most like, such as "fire" for "a burning car".
+    """Return the kind whose words are most similar to a text, such as "fire" for "a burning car".
 
     It is empty if the text describes something else. ``embed`` turns texts into a tensor with a row for each.
     """

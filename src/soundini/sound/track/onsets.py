@@ -1,7 +1,7 @@
 """Find the onsets that an edit follows, and compute its strength in each frame, from 0 to 1.
 
-The *driver* is the sound that sets both. They are limited so that no effect flashes more than three times a second. An effect
-*strikes* if it reacts to onsets, as lightning does.
+The *driver* is the sound that sets both. They are limited so that no effect flashes more than three times per second. An effect
+*strikes* if it reacts to onsets, as lightning does. *Given* onsets are those that the user lists in ``sound.times``.
 """
 
 from collections.abc import Iterator, Sequence
@@ -16,28 +16,28 @@ from soundini.sound.track.align import GIVEN_STRENGTH, UNSEEN, AlignedSound
 from soundini.sound.track.timeline import presence
 
 FLASH_GAP = 0.385
-"""Seconds between two flashes at least. WCAG 2.3.1 allows three in a second; the rest is room for the rounding to frames."""
+"""Minimum seconds between two flashes. WCAG 2.3.1 allows three per second; the margin allows for rounding to frames."""
 MIN_FLASH_SWING = 0.05
-"""Swing of the strength that is too small for a flash, as a fraction of its height."""
+"""Minimum change of the strength that is treated as a flash, as a fraction of the peak."""
 PAUSE = 2 * FLASH_GAP
-"""Seconds of a dip through which an effect that flashes by itself keeps its strength, or the dip would be one more flash."""
+"""For effects with their own flashes, dips of up to this many seconds are filled, since each would add another flash."""
 EARLIER_ONSETS = 7
-"""Number of onsets before the last one that an effect can still show."""
+"""Number of earlier onsets that an effect can still show, besides the latest."""
 LINGERING_FADE = 1.0
-"""Seconds in which an effect fades once it has lingered."""
+"""Length of the fade-out after the strength has been held, in seconds."""
 FAINT = 0.05
-"""Strength up to which a sound has not begun."""
+"""Strength threshold above which a sound has begun."""
 FULL_AFTER = 0.15
-"""Seconds after an onset at which the strength tells how loud it is."""
+"""Delay after an onset, in seconds, at which the envelope has risen enough to measure the onset's loudness."""
 GIVEN_HOLD_SECONDS = 0.6
 GIVEN_FADE_SECONDS = 0.4
-"""Seconds for which an onset that the user gave keeps its least strength, and in which that then falls to a third."""
-FIRST_AGE = 1 / 24
-"""Most seconds that an onset is old in the first frame that shows it. At a low frame rate, its flash would be over."""
+"""A given onset holds its minimum strength for ``GIVEN_HOLD_SECONDS``, and then decays with this time constant."""
+MAX_FIRST_AGE = 1 / 24
+"""Maximum age of an onset in the first frame that shows it, in seconds. Otherwise a low frame rate would miss its flash."""
 AGE_BEFORE_FIRST_ONSET = 60.0
-"""Age of the onset before the first one that the user gave, in seconds. Nothing is left of it."""
+"""Placeholder age, in seconds, for frames before the first onset. It is large enough for any effect to have died away."""
 ROUNDING_SECONDS = 0.05
-"""Seconds by which onsets that are a gap apart may come closer when they are rounded to frames."""
+"""Tolerance on the minimum gap between onsets, which rounding to frames can shorten."""
 
 
 def strength_and_onsets(
@@ -47,21 +47,21 @@ def strength_and_onsets(
     recipe: Recipe,
     lingers: np.ndarray,
 ) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
-    """Return the strength of each frame, and the frame and the second of its latest onset. Without one, that is frame 0.
+    """Return each frame's strength, and the frame index and time of its latest onset. Before any onset, the index is 0.
 
     Args:
-        lingers: seconds for which the loudness of each frame is held. What the user has asked for is applied after that.
+        lingers: seconds for which the loudness of each frame is held. The user's settings are applied afterwards.
     """
     starts = times - times[0]
     has_onsets = any(effect.has_hits for effect in effects)
-    least = least_strength(driver) * (has_onsets and not driver.follows_beat)
+    minimum = least_strength(driver) * (has_onsets and not driver.follows_beat)
     loudness = driver.loudness[1]
     if driver.follows_loudness:
         if any(effect.strikes for effect in effects):
             loudness = driver.with_brief_onsets(loudness)
-        loudness = lingering(np.maximum(loudness, least), times, lingers)
-    envelope = np.maximum(driver.shaped(loudness), least)
-    if not has_onsets:  # an onset at the beginning of its time is not faded
+        loudness = lingering(np.maximum(loudness, minimum), times, lingers)
+    envelope = np.maximum(driver.shaped(loudness), minimum)
+    if not has_onsets:  # the fade-in would dim an onset at the start of a span
         envelope = np.minimum(envelope, driver.presence)
     strength = scaled_strength(envelope, recipe)
     if recipe.effect.limit_flashes:
@@ -70,8 +70,8 @@ def strength_and_onsets(
     holding = np.searchsorted(starts, onsets, "right") - 1
     passed = np.searchsorted(onsets, starts, "right")
     last = np.array([0, *holding])[passed].clip(0)
-    onset_seconds = np.maximum(times[last], times[np.searchsorted(passed, passed)] - FIRST_AGE)
-    # The frame that holds a first, sudden onset is already loud, and would show the smoke of an onset in the first frame.
+    onset_seconds = np.maximum(times[last], times[np.searchsorted(passed, passed)] - MAX_FIRST_AGE)
+    # The frame that contains a sudden first onset is already loud, and would show smoke from a false onset at frame 0.
     before = strength[starts < min(onsets, default=0) - FULL_AFTER]
     is_sudden = before.size > 0 and (not before.any() or driver.opens_quietly)
     waits = is_sudden or (driver.given_times is not None and 0 not in holding)
@@ -82,7 +82,7 @@ def strength_and_onsets(
 def effect_onsets(
     driver: AlignedSound, times: np.ndarray, effects: Sequence[Trigger], recipe: Recipe
 ) -> np.ndarray:
-    """Return the seconds at which effects strike. They count from the first frame, as the starts of frames in ``times`` do."""
+    """Return the times at which effects strike, in seconds from the first frame, like the frame starts in ``times``."""
     gaps = [max(effect.strike_gap, FLASH_GAP) for effect in effects if effect.strikes]
     if not gaps:
         return np.zeros(0)
@@ -94,7 +94,7 @@ def onset_ages(driver: AlignedSound, times: np.ndarray) -> np.ndarray:
     starts = times - times[0]
     onsets = find_onsets(driver, starts, FLASH_GAP)
     if driver.given_times is None and not driver.follows_beat:
-        # A sound that goes on when the part begins has no onset there.
+        # A sound that is already playing when the edited part begins has no onset there.
         onsets = onsets[onsets > FULL_AFTER]
     passed = np.searchsorted(onsets, starts, "right")
     return starts - np.array([-AGE_BEFORE_FIRST_ONSET, *onsets])[passed]
@@ -117,7 +117,7 @@ def without_attack(
 
 
 def find_onsets(driver: AlignedSound, times: np.ndarray, gap: float) -> np.ndarray:
-    """Return the seconds of the onsets that every way follows, at least a gap apart: those given, the beats, or those heard."""
+    """Return the onset times, at least ``gap`` seconds apart: the given onsets, or else the beats or the detected onsets."""
     if (given := driver.given_times) is None:
         return _heard_onsets(driver, times, gap)
     given = given[(given > -SAME_TIME) & (given < driver.duration)]
@@ -155,13 +155,13 @@ def earlier_onsets(
     begins: np.ndarray,
     strength: np.ndarray,
 ) -> np.ndarray:
-    """Describe the onsets before the last: ``[T, EARLIER_ONSETS, 6]``.
+    """Describe the onsets that precede each frame's latest onset: ``[T, EARLIER_ONSETS, 6]``.
 
-    Each has its number, which is -1 where there is none, its age, the camera's shift since, its highest strength and its last.
+    The 6 values are an onset's number (-1 if absent), its age, the camera's shift since (x, y), and its peak and final strength.
 
     Args:
         numbers: the number that an onset would get in each frame.
-        onset_seconds: second of the last onset at each frame.
+        onset_seconds: time of the latest onset at each frame.
         moved: the camera's shift since ``begins``, the first frame of each frame's shot.
     """
     starts, shown, latest = np.unique(onsets, return_index=True, return_inverse=True)
@@ -183,7 +183,7 @@ def earlier_onsets(
 
 
 def scaled_strength(envelope: np.ndarray, recipe: Recipe) -> np.ndarray:
-    """Apply ``effect.amount``, and cut off the release, which never quite ends."""
+    """Apply ``effect.amount``, and zero the invisible tail of the exponential release."""
     strength = np.clip(np.float32(recipe.effect.amount) * envelope, 0, 1)
     return strength * (strength >= UNSEEN)
 
@@ -194,12 +194,12 @@ def as_sampled(recipe: Recipe) -> Recipe:
 
 
 def without_flicker(strength: np.ndarray, times: np.ndarray, pause: float = 0.0) -> np.ndarray:
-    """Keep the falls of a strength :data:`FLASH_GAP` apart, and its rises too.
+    """Limit flicker: keep consecutive falls of a strength at least :data:`FLASH_GAP` apart, and likewise its rises.
 
-    A short dip that comes too soon is filled, and a long one begins later. So the strength still rises with the sound.
+    A short dip that comes too soon is filled, and a long dip is delayed. Rises are never delayed, so they stay in sync.
 
     Args:
-        pause: seconds up to which every dip is filled.
+        pause: dips of up to this many seconds are always filled.
     """
     held = strength.copy()
     fell = rose = -np.inf
@@ -218,7 +218,7 @@ def without_flicker(strength: np.ndarray, times: np.ndarray, pause: float = 0.0)
 
 
 def _dips(strength: np.ndarray) -> Iterator[tuple[int, int, int]]:
-    """Yield the last frame of a peak, of the dip after it, and of the next peak. If no peak precedes a dip, the first is -1."""
+    """Yield the frame indices ``(peak, dip, next peak)`` of each dip. The first index is -1 if no peak precedes the dip."""
     values = strength.tolist()
     top, bottom, next_top = -1, 0, None
     for frame, value in enumerate(values):
@@ -238,8 +238,8 @@ def _dips(strength: np.ndarray) -> Iterator[tuple[int, int, int]]:
 def _heard_onsets(driver: AlignedSound, times: np.ndarray, gap: float) -> np.ndarray:
     """Return the seconds at which effects strike: on the beat if they follow one, and otherwise where the level leaps up.
 
-    Within a gap, the loudest onset remains, or the beat that counts most in its bar. Without a sound, an effect strikes
-    when its time in the film begins.
+    Of onsets closer than ``gap``, the loudest is kept, or the beat that is most accented in its bar. Without a sound, an effect
+    strikes at the start of each span of ``sound.during``.
     """
     if not driver.follows_beat or not len(beats := driver.beats()):
         sound, envelope = driver.without_noise, driver.strength()[1]

@@ -8,11 +8,11 @@ from soundini.media.loudness import full_level
 from soundini.sound.track.align import AlignedSound
 
 MIN_STRENGTH = 0.3
-"""Strength that a part has to reach for its edit to be worth the wait."""
+"""No warning is given if the edited part reaches this strength."""
 
 
 def quiet_opening(aligned: AlignedSound, *, is_own: bool) -> Message | None:
-    """Return a message that says where the sound begins and how to start there, if that is after the last frame.
+    """Return a warning with the time at which the sound gets loud and the option to start there, if that is after the last frame.
 
     Args:
         is_own: whether it is the video's own sound, which stays in step with its frames.

@@ -17,23 +17,23 @@ from soundini.sound.track.hearing import SoundTrack
 from soundini.sound.track.names import snowy_forms
 
 MIN_CLASS_SHARE = 0.2
-"""Probability of the likeliest class below which there is only a heap of guesses to sample."""
+"""Minimum probability of a class that needs diffusion for its passage to be clear."""
 RIVAL_RATIO = 0.5
-"""Fraction of a guess's probability from which another guess casts doubt on it."""
+"""A second guess makes the best guess doubtful if it reaches this fraction of the best guess's probability."""
 MIN_SAMPLED_SECONDS = 1.0
-"""Seconds that a sound must last to be sampled unasked. A cough in a speech changes nothing."""
+"""Minimum duration for a sound to be sampled automatically, so that a cough during speech changes nothing."""
 NOTICED = 0.1
-"""Fraction of a sound's strength from which a passage is worth a doubt."""
+"""Minimum fraction of the total strength for an uncertain passage to get a warning."""
 SMOKE = 1.2
 """Seconds for which the smoke of an explosion outlasts its passage."""
 
 
 @dataclass(frozen=True, eq=False)
 class Passage:
-    """Neighbouring moments of one kind.
+    """A run of consecutive frames with one kind of sound.
 
     Args:
-        begin: with ``end``, seconds from the first frame.
+        begin: start in seconds from the first frame, like ``end``.
         track: the rows of the whole track that lie in the passage.
         weight: the passage's fraction of the total strength.
     """
@@ -79,7 +79,7 @@ class Passage:
 
     @property
     def is_doubtful(self) -> bool:
-        """Whether the guess is unsure, and the passage would show enough for that to matter."""
+        """Whether the guess is uncertain, and the passage is prominent enough for a warning."""
         return self.effect != NO_EFFECT and self.weight >= NOTICED and not self.is_sure
 
     @property
@@ -96,17 +96,17 @@ class Passage:
             return self.effect == SAMPLED and self.weight > 0
         aligned = self.track.aligned
         lasts = self.end - self.begin >= min(MIN_SAMPLED_SECONDS, aligned.duration)
-        is_there = (
+        is_long_enough = (
             self.weight > 0
             and lasts
             and aligned.sound is not None
             and aligned.sound.duration >= MIN_SAMPLED_SECONDS
         )
-        return self.effect == SAMPLED and is_there and self.is_clear
+        return self.effect == SAMPLED and is_long_enough and self.is_clear
 
 
 def _without_snow(name: str, heard: Mapping[str, float]) -> str:
-    """Return the effect that was heard, which is the plain one for a snowy form."""
+    """Map a snowy variant back to its plain effect, if the classifier predicted the plain effect."""
     forms = (plain for plain, snowy in snowy_forms().items() if snowy == name and heard.get(plain))
     return next(forms, name)
 
@@ -123,7 +123,7 @@ def passages(track: SoundTrack) -> list[Passage]:
             track.table[track.chosen_classes.names[i]]
             for i in track.chosen_classes.shares.argmax(1)
         )
-        # A user may name two pictures of one kind, such as those of a song and of a chirp.
+        # A user may name two classes of one kind that look different, such as a song and a chirp.
         kinds = [(row.kind, track.is_labelled and row.phrases[0]) for row in rows]
     total = max(float(track.strength.sum()), 1e-9)
     return [
@@ -149,7 +149,7 @@ def times_of(track: SoundTrack, is_wanted: Callable[[Passage], bool]) -> list[tu
 
 
 def sound_doubts(track: SoundTrack) -> Iterator[Message]:
-    """Say where a sound is unclear, or that none of it changes anything."""
+    """Yield a warning for each unclear passage, or one warning if no passage has an effect."""
     found = passages(track)
     heard = [each for each in found if each.weight and each.effect != NO_EFFECT]
     if not heard and any(each.weight for each in found):
@@ -160,7 +160,7 @@ def sound_doubts(track: SoundTrack) -> Iterator[Message]:
 
 
 def timed(message: Message, passage: Passage, among: list[Passage]) -> Message:
-    """Add the seconds of a passage to what is said of it, unless it is the only one."""
+    """Prefix a message with the time span of its passage, unless there is only one passage."""
     if len(among) == 1:
         return message
     begin, end = (passage.track.aligned.began + time for time in (passage.begin, passage.end))
@@ -202,6 +202,6 @@ def _unclear(passage: Passage) -> Message:
 
 
 def format_shares(shares: Mapping[str, float], least: float = 0.0) -> str:
-    """Name the three likeliest of some classes."""
+    """Format the first three classes with their percentages, omitting any below ``least``."""
     best = [(name, share) for name, share in list(shares.items())[:3] if share >= least]
     return ", ".join(f"{short_name(name)} {share:.0%}" for name, share in best)

@@ -16,41 +16,41 @@ CENTRES = np.fft.rfftfreq(SPECTRUM.n_fft, 1 / SAMPLE_RATE)[mel_filterbank(SPECTR
 """Frequency of each band, Hz."""
 BASS = CENTRES < 140
 SNARE = CENTRES > 1000
-FULL_POWER = 3 / 16 * SPECTRUM.n_fft**2  # of all bands together, for samples with an RMS of 1
+FULL_POWER = 3 / 16 * SPECTRUM.n_fft**2  # total power of all bands for samples with an RMS of 1
 COMPRESSION = 30.0  # factor on a band's amplitude before its logarithm is taken
 
-CHORD_RATE = 10  # chords that are measured in a second
+CHORD_RATE = 10  # chord measurements per second
 CHORD_WINDOW = 4096
 CHORD_HZ = (80, 2000)
 
-REGULARITY_RANGE = (0.09, 0.17)  # regularity of onsets between which music comes to have a beat
-FAINT_ONSET = 0.15  # onset curve around a beat from which it can be heard
+REGULARITY_RANGE = (0.09, 0.17)  # a beat's clarity rises from 0 to 1 across this range
+FAINT_ONSET = 0.15  # minimum onset strength of an audible beat
 BAR_SLIP_COST = 6.0  # cost of a bar with too few or too many beats
-WALTZ_MARGIN = 0.15  # by how much beats must be more alike in threes than in fours
+WALTZ_MARGIN = 0.15  # autocorrelation margin needed to choose bars of three over bars of four
 
-KICK_RISE = 0.3  # of the bass's amplitude, as a fraction of the full level
+KICK_RISE = 0.3  # minimum rise of the bass amplitude, as a fraction of the full level
 KICK_GAP = 0.1  # seconds
 DROP_SPAN = 2.0  # seconds before and after a drop that are compared
-DROP_DB = 8.0  # by which the bass rises at a drop
+DROP_DB = 8.0  # minimum rise of the bass at a drop
 DROP_GAP = 6.0  # seconds
-LOUD_DB = -9.0  # level that the bass reaches at a drop
+LOUD_DB = -9.0  # minimum level of the bass after a drop
 SILENT_DB = -40.0
 
 STEADY_TEMPO = 120.0
-STEADY_CHORD = 0.19  # turns of the circle of fifths in each bar of the steady piece
+STEADY_CHORD = 0.19  # chord change per bar of `Piece.steady`, in turns of the circle of fifths
 
 
 @dataclass(frozen=True, eq=False)
 class Piece:
-    """The events of some music. Times are seconds of the sound.
+    """The analysis of a piece of music. Times are seconds of the sound, and the *full level* is its reference loudness.
 
     Args:
         begin: second at which ``levels`` and ``chords`` begin.
-        beats: their times. They go on through sound that has none.
-        counts: place of each beat in its bar, from 0.
+        beats: times of the beats. The grid continues through sound without a rhythm.
+        counts: position of each beat in its bar, from 0.
         clarity: how clearly each beat is heard, in [0, 1].
         kicks: times of the bass drum.
-        kick_forces: how hard each is, in [0, 1].
+        kick_forces: strength of each kick, in [0, 1].
         drops: beats at which the bass sets in, after a passage without it.
         levels: power relative to the full level, :data:`RATE` times a second.
         chords: points in the circle of fifths as complex numbers, :data:`CHORD_RATE` times a second.
@@ -99,7 +99,7 @@ class Piece:
 
     @classmethod
     def steady(cls, begin: float, end: float) -> Piece:
-        """Return a loud piece with a kick on every beat, whose bars count from second 0."""
+        """Return a synthetic loud piece with a kick on every beat, whose first bar starts at second 0."""
         beat = 60 / STEADY_TEMPO
         numbers = np.arange(np.floor(begin / beat), end / beat).astype(int)
         ones = np.ones(len(numbers))
@@ -117,12 +117,12 @@ class Piece:
         )
 
     def decibels(self, starts: np.ndarray, stops: np.ndarray) -> np.ndarray:
-        """Return the level between pairs of seconds. The full level is 0."""
+        """Return the mean level of each time span, in decibels relative to the full level."""
         ends = (np.rint(RATE * (seconds - self.begin)) for seconds in (starts, stops))
         return _decibels(span_means(self.levels, *ends))
 
     def harmony(self, starts: np.ndarray, stops: np.ndarray) -> np.ndarray:
-        """Return the place in the circle of fifths between pairs of seconds, in turns from C."""
+        """Return the mean position of each time span in the circle of fifths, in turns from C."""
         first, last = (np.rint(CHORD_RATE * (seconds - self.begin)) for seconds in (starts, stops))
         x, y = span_means(
             np.column_stack([np.real(self.chords), np.imag(self.chords)]), first, last
@@ -130,9 +130,9 @@ class Piece:
         return np.arctan2(y, x) / (2 * np.pi) % 1
 
     def every(self, step: int) -> np.ndarray:
-        """Return which beats are every ``step``-th one.
+        """Return a mask that selects every ``step``-th beat.
 
-        A step that divides a bar begins anew in each. Other steps count from the first bar that was heard.
+        If ``step`` divides the bar length, the count restarts in each bar. Otherwise it runs on from the first bar.
         """
         if (self.counts.max() + 1) % step == 0:
             return self.counts % step == 0
@@ -144,7 +144,7 @@ def _decibels(power: np.ndarray) -> np.ndarray:
 
 
 def _rise(values: np.ndarray) -> np.ndarray:
-    """Return how much rows exceed those two before them. Silence precedes the first."""
+    """Return the positive difference between each row and the row two steps earlier, padding with silence."""
     before = np.concatenate([np.zeros((2, *values.shape[1:]), values.dtype), values])[:-2]
     return np.maximum(values - before, 0)
 
@@ -154,7 +154,7 @@ def _moving_max(values: np.ndarray, reach: int) -> np.ndarray:
 
 
 def _notes(samples: np.ndarray) -> np.ndarray:
-    """Return the amplitude of the twelve notes from C on, in all octaves together: ``[chords, 12]``."""
+    """Compute a chromagram: the amplitude of the twelve pitch classes, starting at C, ``[chords, 12]``."""
     hertz = np.fft.rfftfreq(CHORD_WINDOW, 1 / SAMPLE_RATE)
     bins = np.flatnonzero((hertz > CHORD_HZ[0]) & (hertz < CHORD_HZ[1]))
     names = np.rint(12 * np.log2(hertz[bins] / 440) + 9) % 12
@@ -173,23 +173,23 @@ def _notes(samples: np.ndarray) -> np.ndarray:
 def _accents(
     beats: np.ndarray, bass: np.ndarray, snare: np.ndarray, notes: np.ndarray
 ) -> np.ndarray:
-    """Return how much each beat sounds like the first of a bar: the chord changes, the bass strikes, and the snare does not."""
+    """Score each beat as a downbeat: the chord changes, the bass strikes, and the snare does not."""
     at = np.rint(beats * CHORD_RATE / RATE)
     around = np.pad(at, 2, mode="edge")
     chords = [span_means(notes, around[:-4], at), span_means(notes, at + 1, around[4:])]
     before, after = (x / (np.linalg.norm(x, axis=1, keepdims=True) + 1e-6) for x in chords)
     change = np.linalg.norm(after - before, axis=1) * (before.any(1) & after.any(1))
 
-    def standing_out(values: np.ndarray, least: float) -> np.ndarray:
+    def standardised(values: np.ndarray, epsilon: float) -> np.ndarray:
         excess = values - moving_mean(values, 8)
-        return excess / (np.sqrt(moving_mean(excess**2, 16)) + least)
+        return excess / (np.sqrt(moving_mean(excess**2, 16)) + epsilon)
 
-    low, high = (standing_out(_moving_max(flux, 4)[beats], 0.1) for flux in (bass, snare))
-    return 1.5 * standing_out(change, 0.05) + low - 0.5 * high
+    low, high = (standardised(_moving_max(flux, 4)[beats], 0.1) for flux in (bass, snare))
+    return 1.5 * standardised(change, 0.05) + low - 0.5 * high
 
 
 def _counts(accents: np.ndarray) -> np.ndarray:
-    """Count beats in bars of four, or of three if their accents clearly repeat so."""
+    """Return each beat's position in its bar. Bars have four beats, or three if the accents clearly repeat in threes."""
 
     def autocorrelation(lag: int) -> float:
         return float(accents[lag:] @ accents[:-lag]) / (float(accents @ accents) + 1e-6)
@@ -206,7 +206,7 @@ def _counts(accents: np.ndarray) -> np.ndarray:
 
 
 def _kicks(bass: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-    """Return the indices at which the bass leaps up, and how far, as a fraction of the largest leap nearby."""
+    """Return the indices at which the bass jumps, and the size of each jump as a fraction of the largest nearby."""
     amplitude = np.sqrt(moving_mean(bass, 3).clip(0))
     leaps = _rise(amplitude)
     at = np.flatnonzero((leaps == _moving_max(leaps, round(KICK_GAP * RATE))) & (leaps > KICK_RISE))
@@ -215,9 +215,9 @@ def _kicks(bass: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
 
 
 def _drops(beats: np.ndarray, levels: np.ndarray, bass: np.ndarray) -> np.ndarray:
-    """Return which beats begin a loud passage with much more bass than the one before."""
+    """Mark the beats that begin a loud passage with much more bass than the passage before."""
     span = round(DROP_SPAN * RATE)
-    at = beats - 3  # the window of the spectrum hears a beat a little early
+    at = beats - 3  # the FFT window picks up a beat slightly early
 
     def level(power: np.ndarray, start: int, stop: int) -> np.ndarray:
         return _decibels(span_means(power, at + start, at + stop))

@@ -24,26 +24,26 @@ from soundini.sound.track.onsets import (
 )
 
 PACE = 2.25
-"""Factor on the speed of the motion at the hardest push. At the softest, the motion is as many times slower."""
+"""Speed factor of the motion at the maximum push. At the minimum push, the speed is divided by this factor."""
 RECENT = 4
-"""Number of onsets that a frame can still show."""
+"""Number of recent onsets that are kept for each frame."""
 _BAND_HZ = (150.0, math.inf)
-"""Frequencies that count. Wind on a microphone and handling noise lie below."""
+"""The frequency band that is measured. It excludes wind on the microphone and handling noise."""
 _RMS_SECONDS = 0.2
 _CONTEXT_SECONDS = 5.0
-"""Time on either side of a moment with which its level is compared."""
+"""Context on either side of a moment with which its level is compared."""
 _KNOT_SECONDS = 0.5
 _DEAD_ZONE_DB = 1.25
-"""Distance from the middle level within which the sound counts as steady."""
+"""Levels within this distance of the local middle level give no push."""
 _MIN_SWING_DB = 4.0
-"""Least distance from the middle level that pushes fully."""
+"""Minimum distance from the local middle level for a full push."""
 _MAX_RANGE_DB = 16.0
 _ATTACK_SECONDS, _RELEASE_SECONDS = 0.09, 0.2
 """Time constants of the push. A wave builds quickly, and runs out slowly."""
 _SHAKE_HZ, _SHAKE_DECAY_SECONDS = 6.0, 0.13
 _MIN_ONSET_FORCE = 0.3
 _ONSET_RANGE_DB = 15.0
-"""Distance below the loud moments nearby at which the force of an onset would be 0."""
+"""An onset's force falls from 1 to 0 across this range below the local loud level, before clamping."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -53,7 +53,7 @@ class Push:
     Args:
         force: from -1 in the softest moments of its passage to 1 in the loudest. A steady sound has 0.
         clock: the time of the animation, in seconds. It runs faster the harder the sound pushes.
-        onsets: the last :data:`RECENT`, the newest first, ``[T, RECENT, 3]``. Each has its age in seconds, its force from
+        onsets: the last :data:`RECENT` onsets, newest first, ``[T, RECENT, 3]``. Each has its age in seconds, its force from
             0 to 1, and a number that identifies it.
     """
 
@@ -63,7 +63,7 @@ class Push:
 
     @classmethod
     def of(cls, driver: AlignedSound, times: np.ndarray) -> Push:
-        """Measure a sound along frames that begin at some seconds of the video."""
+        """Measure the push for frames that start at ``times``, in seconds of the video."""
         followed, curve = parse_envelope(driver.config.envelope)
         force, strength = np.zeros(len(times)), driver.strength()[1]
         onsets = _recent_onsets(np.zeros(0), np.zeros(0), driver.times)
@@ -89,7 +89,7 @@ class Push:
 
     @property
     def jolts(self) -> np.ndarray:
-        """How far the onsets have shaken something rigid (right, down), up to about 1, ``[T, 2]``."""
+        """The displacement (right, down) of a rigid object that the onsets shake, up to about 1, ``[T, 2]``."""
         ages, forces = self.onsets[..., 0], self.onsets[..., 1]
         swings = forces * np.exp(-ages / _SHAKE_DECAY_SECONDS) * np.cos(math.tau * _SHAKE_HZ * ages)
         return np.outer(swings.sum(1), (0.3, 1))
@@ -100,7 +100,7 @@ def _measure(driver: AlignedSound) -> tuple[np.ndarray, np.ndarray]:
     recording = driver.recording
     assert recording.stretch is not None
     rate, begin = recording.sample_rate, recording.stretch.begin
-    # The level is then measured at the same samples, wherever the recording was cut.
+    # Align the hops with the start of the recording, so that every excerpt measures the same samples.
     skipped = min(-round(begin * rate) % HOP, recording.samples.shape[1] - 1)
     band = parse_band(driver.config.band) or _BAND_HZ
     sound = in_band(Sound(recording.mono().samples[:, skipped:], rate), *band)
@@ -113,8 +113,8 @@ def _measure(driver: AlignedSound) -> tuple[np.ndarray, np.ndarray]:
         low[first:stop], high[first:stop] = _soft_and_loud(
             decibels[first:stop], seconds[first:stop]
         )
-    beyond, swing = decibels - (low + high) / 2, np.maximum((high - low) / 2, _MIN_SWING_DB)
-    force = (beyond - beyond.clip(-_DEAD_ZONE_DB, _DEAD_ZONE_DB)) / (swing - _DEAD_ZONE_DB)
+    excess, swing = decibels - (low + high) / 2, np.maximum((high - low) / 2, _MIN_SWING_DB)
+    force = (excess - excess.clip(-_DEAD_ZONE_DB, _DEAD_ZONE_DB)) / (swing - _DEAD_ZONE_DB)
     force = _without_flashes(
         attack_release(force.clip(-1, 1), HOP / rate, _ATTACK_SECONDS, _RELEASE_SECONDS), seconds
     )
@@ -130,12 +130,12 @@ def _measure(driver: AlignedSound) -> tuple[np.ndarray, np.ndarray]:
 
 
 def _without_flashes(force: np.ndarray, seconds: np.ndarray) -> np.ndarray:
-    """Fill the dips of a force that come so soon after each other that flames or foam would flash."""
+    """Fill dips of the force that follow each other so quickly that flames or foam would flash."""
     return without_flicker(force + 1, seconds) - 1
 
 
 def _soft_and_loud(decibels: np.ndarray, seconds: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-    """Return the 10th and the 90th percentile of the levels around each."""
+    """Return the moving 10th and 90th percentiles of the levels."""
     knots = _KNOT_SECONDS * np.arange(seconds[0] // _KNOT_SECONDS, seconds[-1] // _KNOT_SECONDS + 2)
     spans = seconds.searchsorted(np.add.outer(knots, (-_CONTEXT_SECONDS, _CONTEXT_SECONDS)))
     low, high = np.array([np.percentile(decibels[a:b], (10, 90)) for a, b in spans]).T
@@ -144,7 +144,7 @@ def _soft_and_loud(decibels: np.ndarray, seconds: np.ndarray) -> tuple[np.ndarra
 
 
 def _recent_onsets(onsets: np.ndarray, forces: np.ndarray, moments: np.ndarray) -> np.ndarray:
-    """Return :attr:`Push.onsets`. Where there are too few, their force is 0."""
+    """Return :attr:`Push.onsets`. Missing onsets are padded with a force of 0."""
     latest = (onsets.searchsorted(moments, "right")[:, None] - np.arange(RECENT)).clip(0)
     seconds = np.append(-AGE_BEFORE_FIRST_ONSET, onsets)[latest]
     forces = np.append(0, forces)[latest]

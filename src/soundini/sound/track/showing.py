@@ -24,13 +24,13 @@ def beside_speech(track: SoundTrack) -> np.ndarray:
 
 
 def without_lingering(driver: AlignedSound, track: SoundTrack) -> AlignedSound:
-    """Mark the passages of talk and silence in a driver, so that the edit does not linger into them."""
+    """Mark the passages of speech and silence in a driver, so that the edit is not held into them."""
     found = _passage_times(passages(track))
     return replace(driver, unchanged=tuple(x for each, x in found if each.effect == NO_EFFECT))
 
 
 def as_shown(track: SoundTrack, driver: AlignedSound) -> list[tuple[Passage, Span]]:
-    """Return the passages with the seconds of the video in which they show. One may show several times, or never."""
+    """Pair each passage with the spans of video time in which it is visible. A passage may appear several times, or never."""
     shown, began = times_shown(driver), driver.began
     found = []
     for each, (begin, end) in _passage_times(passages(track)):
@@ -41,7 +41,7 @@ def as_shown(track: SoundTrack, driver: AlignedSound) -> list[tuple[Passage, Spa
 
 
 def times_shown(driver: AlignedSound) -> list[Span]:
-    """Return the seconds from the first frame in which a sound shows anything. A short pause does not divide them."""
+    """Return the spans in which the edit is visible, in seconds from the first frame. Short pauses are bridged."""
     times = driver.times
     edges = [0.0, *((times[1:] + times[:-1]) / 2).tolist(), driver.duration]
     strength = np.maximum(driver.strength()[1], least_strength(driver))
@@ -55,7 +55,7 @@ def times_shown(driver: AlignedSound) -> list[Span]:
 
 
 def _passage_times(found: list[Passage]) -> list[tuple[Passage, Span]]:
-    """Return each passage with its seconds. An explosion lasts a little into following talk or silence, for its smoke."""
+    """Pair each passage with its time span. An explosion is extended into following speech or silence, for its smoke."""
     spans = [[each.begin, each.end] for each in found]
     for n, each in enumerate(found[1:]):
         if each.effect == NO_EFFECT and found[n].effect == "explosion":

@@ -18,11 +18,11 @@ CONTINUOUS_EFFECTS = (
 )
 """Effects of sounds that go on between words. Bangs are as short as words, and a singer is part of the music."""
 MIN_CONTINUOUS_SHARE = 0.25
-"""Fraction of a recording that must be of such sounds. Otherwise the voice is what was recorded."""
+"""Minimum fraction of a recording with continuous sounds. Below it, the voice is taken to be the recording's subject."""
 WORD_STEPS = 53
-"""Steps within which a voice pauses in every band: 1.2 s. What stays loud for longer, such as a wave or thunder, is kept."""
+"""A window of 1.2 s, long enough for a voice to pause in every band. Longer sounds, such as a wave or thunder, are kept."""
 ROOM_POWER = 0.005
-"""Power between words, as a fraction of that with them, below which there is only the noise of a room."""
+"""Threshold for room noise: the power between words, as a fraction of the power with them."""
 
 
 def speech_gains(ear: Ear, waveform: np.ndarray) -> np.ndarray | None:
@@ -45,24 +45,24 @@ def speech_gains(ear: Ear, waveform: np.ndarray) -> np.ndarray | None:
     power, floor = _power_and_floor(waveform)
     times = STEP * np.arange(len(power))
     is_spoken = np.interp(times, tags.times, speaks & (is_continuous | (effects == NO_EFFECT))) > 0
-    # The ear has listened between the words. The floor of a fire lies far below its crackles.
+    # Trust the classifier if it found nature sounds between the words: a fire's floor lies far below its crackles.
     is_nature = np.isin(effects[speaks], NATURE).any()
     if not is_nature and floor[is_spoken].sum() < ROOM_POWER * power[is_spoken].sum():
         return None
-    # A fire crackles far above its floor, and rain hardly. Where nobody speaks, that can be measured.
+    # A fire peaks far above its floor, and rain barely does. Measure that ratio where nobody speaks.
     is_unspoken = ~is_spoken & (np.interp(times, tags.times, is_continuous) > 0)
     excess = _usual_excess(power[is_unspoken], floor[is_unspoken]) if is_unspoken.any() else 1.0
     return np.sqrt(np.where(is_spoken, excess * floor / power, 1).clip(max=1), dtype=np.float32)
 
 
 def _usual_excess(power: np.ndarray, floor: np.ndarray) -> float:
-    """Return the median ratio of power to floor in blocks of half a word, so that a single bang does not count."""
+    """Return the median ratio of power to floor over blocks of 0.6 s, which is robust to a single bang."""
     starts = np.arange(0, len(power), WORD_STEPS // 2)
     return float(np.median(np.add.reduceat(power, starts) / np.add.reduceat(floor + 1e-9, starts)))
 
 
 def _power_and_floor(waveform: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-    """Compute the power of each step, and what is left of it when all peaks as short as words are cut off in each band."""
+    """Compute the power of each step, and its floor: the power after word-length peaks are removed from each band."""
     bands = band_powers(waveform)
     word = np.ones((1, WORD_STEPS), np.uint8)
     # With silence beyond the ends, the first and the last word are peaks too.

@@ -1,8 +1,7 @@
-"""Divide a soundtrack into *stems*: one for each picture that it shows, with all passages of that picture.
+"""Divide a soundtrack into *stems*: one for each subject that it shows in turn, such as a meadow and then a sea.
 
-A *picture* is what is shown for a sound, such as a meadow or a sea, and a *look* is the table's description of one. Each stem
-is edited as its sound would be alone. Two stems overlap while one gives way to the other, and while a bang is heard over its
-ambience.
+A stem holds all passages of its subject, and is edited as if its sound were alone. A *look* describes a subject. Two stems
+overlap during a transition, and while a bang is heard over an ambience.
 """
 
 from collections.abc import Sequence
@@ -23,17 +22,17 @@ from soundini.sound.track.passages import SMOKE, passages
 from soundini.sound.track.timeline import Span
 
 _MAX_EVENT_SECONDS = 3.1
-"""Seconds up to which a bang between two passages of one sound does not interrupt it."""
+"""Maximum length of a bang that is layered over the surrounding sound instead of interrupting it."""
 
 
 @dataclass(frozen=True, eq=False)
 class Stem:
-    """When one picture shows, in ``T`` frames.
+    """The visibility of one subject in ``T`` frames.
 
     Args:
-        nearest: for each frame, the nearest one within the stem's own passages, whose sound it takes.
-        spread: how far the picture has advanced over its place, from 0 to 1.
-        displaced: how far the next picture has replaced this one in that place.
+        nearest: for each frame, the index of the nearest frame within the stem's own passages, whose sound is used.
+        spread: how far the subject has spread over its region, from 0 to 1.
+        displaced: how far the next subject has replaced it in that region, from 0 to 1.
     """
 
     nearest: np.ndarray
@@ -54,7 +53,7 @@ PlacedStem = tuple[Stem, tuple[str, ...]]
 
 @dataclass(frozen=True)
 class _Run:
-    """Neighbouring frames of one picture, and the seconds in which it comes and goes."""
+    """Consecutive frames of one subject, with the time spans of its fade-in (``comes``) and fade-out (``goes``)."""
 
     name: str
     rows: Sequence[int]
@@ -64,7 +63,7 @@ class _Run:
 
 
 def with_own_ranges(track: SoundTrack) -> SoundTrack:
-    """Measure the loudness of each passage against its own full level, so that a soft one shows beside a loud one."""
+    """Normalise the loudness of each passage separately, so that a soft passage is still visible next to a loud one."""
     found = passages(track)
     borders = tuple(each.begin for each in found[1:])
     if not borders or track.aligned.config.passages != "all":
@@ -83,7 +82,7 @@ def _is_ambience(track: SoundTrack) -> bool:
 
 
 def with_drawn_knocks(track: SoundTrack) -> SoundTrack:
-    """Draw a knock or a crash that is only heard over an ambience. Sampled, it would bury the ambience for a moment."""
+    """Switch knocks and crashes that only occur over an ambience to drawn effects. Diffusion would briefly hide the ambience."""
     if track.is_labelled or track.also_heard is None:
         return track
     heard_alone = track.chosen_classes.shares[~track.also_heard.shares.any(1)].any(0)
@@ -97,7 +96,7 @@ def with_drawn_knocks(track: SoundTrack) -> SoundTrack:
 
 
 def find_stems(track: SoundTrack, dynamics: Dynamics) -> list[Stem]:
-    """Return a stem for each picture that is sampled, or none if the sound shows one picture throughout."""
+    """Return a stem for each subject that diffusion samples, or none if the sound shows one subject throughout."""
     runs = _find_runs(track, dynamics)
     if len({each.name for each in runs}) < 2:
         return []
@@ -107,7 +106,7 @@ def find_stems(track: SoundTrack, dynamics: Dynamics) -> list[Stem]:
 
 
 def _stem_name(look: Look) -> str:
-    """Name a look so that those which turn into each other within one window, such as a river and a sea, are equal."""
+    """Return the key that groups looks into stems. Looks that morph into each other, such as a river and a sea, share a key."""
     return look.treatment if look.treatment in ("fire", "water", *STRIKING) else look.phrases[0]
 
 
@@ -146,7 +145,7 @@ def _find_runs(track: SoundTrack, dynamics: Dynamics) -> list[_Run]:
 
 
 def _is_over_ambience(track: SoundTrack, looks: np.ndarray, rows: Sequence[int]) -> bool:
-    """Return whether some frames are a bang after which the sound before goes on, also beyond the last frame."""
+    """Return whether the frames are a bang after which the preceding sound resumes, possibly beyond the last frame."""
     if looks[rows[0]].effect not in (*BANGS, "thunderstorm"):
         return False
     if rows[-1] + 1 < len(looks):
@@ -155,7 +154,7 @@ def _is_over_ambience(track: SoundTrack, looks: np.ndarray, rows: Sequence[int])
 
 
 def _is_storm_by_night(before: SoundClass, now: SoundClass) -> bool:
-    """Return whether thunder follows a night. It has no daylight of its own, so the night goes on beneath it."""
+    """Return whether thunder follows a night ambience. A storm sets no daylight of its own, so the night continues beneath it."""
     return (before.effect, now.effect) == ("night", "thunderstorm")
 
 

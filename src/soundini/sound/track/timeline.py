@@ -13,9 +13,9 @@ from soundini.config.sound import SoundConfig
 from soundini.media.sound import Sound, fit_sound
 
 FADE = 0.3
-"""Seconds in which one passage yields to the next, and in which a sound ends with its time."""
+"""Length in seconds of the crossfade between passages, and of the fade-out at the end of a sound's time span."""
 CUT = 0.01
-"""Seconds in which a sound fades in, so that it does not click."""
+"""Length in seconds of the short fade-in that avoids a click."""
 
 Span = tuple[float, float]
 """Seconds at which something begins and ends. The end may be infinite."""
@@ -30,16 +30,16 @@ def plays_of(
     own: bool = False,
     skipped: float = 0.0,
 ) -> list[Span]:
-    """Return the seconds of the video at which a sound starts, each with the one at which it is cut off.
+    """Return one span per playback of a sound: the video times, in seconds, at which it starts and is cut off.
 
     They are the same for every excerpt of the edit.
 
     Args:
         part_start: second of the video at which the edited part begins.
-        time_of: returns the second of a frame of the video.
-        loudest: returns the second of the sound at which its loudest moment begins.
+        time_of: returns the time of a video frame, in seconds.
+        loudest: returns the time in the sound at which its loudest moment begins.
         own: whether the sound is the video's own, which stays in step with its frames unless it is moved.
-        skipped: see :func:`~soundini.editing.request.silence.skipped_silence`.
+        skipped: seconds of leading silence to skip, see :func:`~soundini.editing.request.silence.skipped_silence`.
     """
     if place := config.at or config.loudest_at:
         if place == AT_TIMES:
@@ -56,7 +56,7 @@ def plays_of(
 
 
 def repeated(sound: Sound, plays: Sequence[Span], until: float, *, loop: bool) -> Sound:
-    """Lay out a recording at each of its starts, from the first one to a second of the video."""
+    """Mix one copy of a recording per span in ``plays``. The result runs from the first start to video time ``until`` at most."""
     first = plays[0][0]
     rate = sound.sample_rate
     spans = [(a, min(b, until, math.inf if loop else a + sound.duration)) for a, b in plays]
@@ -71,7 +71,7 @@ def repeated(sound: Sound, plays: Sequence[Span], until: float, *, loop: bool) -
 def presence(
     spans: Iterable[Span], times: np.ndarray, fade_in: float = FADE, fade_out: float = FADE
 ) -> np.ndarray:
-    """Return 1 at the times within some spans and 0 at the others, with fades inside their ends."""
+    """Return 1 at the times within the spans and 0 elsewhere, with fades just inside the ends of each span."""
     present = np.zeros(len(times), np.float32)
     for begin, end in spans:
         inside = slice(*np.searchsorted(times, (begin, end)))

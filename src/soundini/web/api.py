@@ -1,4 +1,4 @@
-"""The routes of the HTTP API, apart from those of jobs. Each calls the service for the session of its request.
+"""The routes of the HTTP API, except the job routes. Each calls the service on behalf of the request's session.
 
 Their docstrings are the API's reference, which ``openapi.json`` and ``docs/http-api.md`` show.
 """

@@ -1,4 +1,4 @@
-"""The server as an ASGI application, which serves the API and the page, and the functions by which ``soundini web`` runs it."""
+"""Build the ASGI application that serves the API and the page, and run it for ``soundini web``."""
 
 import gzip
 import hashlib
@@ -39,7 +39,7 @@ _TYPES = {
     ".webp": "image/webp",
 }
 _CACHE_FOR_EVER = {"cache-control": "public, max-age=31536000, immutable"}
-"""For files whose address changes with their content."""
+"""Headers for files whose URL changes with their content."""
 _REVALIDATE = {"cache-control": "no-cache"}
 PORT = 7860
 _LAST_PORT = 65535
@@ -55,8 +55,8 @@ def make_app(
     """Build the server: the guard around the HTTP API and the page.
 
     Args:
-        credentials: name and password to ask for; None lets everybody in.
-        hosts: names that the server is known by, in addition to its addresses and ``localhost``.
+        credentials: the required name and password; None disables authentication.
+        hosts: allowed host names, in addition to IP addresses and ``localhost``.
     """
     app = FastAPI(
         title="soundini",
@@ -86,7 +86,7 @@ def _answer_defect(request: Request, error: Exception) -> Response:
 
 
 def _answer_invalid(request: Request, error: RequestValidationError) -> Response:
-    """List in one line which fields are wrong."""
+    """Answer with one line that lists the invalid fields."""
     parts = []
     for item in error.errors():
         where = ".".join(str(part) for part in item["loc"][1:])
@@ -105,7 +105,7 @@ def _page_router() -> APIRouter:
 
     @router.get("/")
     def choose(request: Request, lang: str | None = None) -> RedirectResponse:
-        """Redirect to the page in the language of the address or the browser."""
+        """Redirect to the page in the language that the URL or the browser asks for."""
         chosen = choose_language(lang, request.headers.get("accept-language", ""))
         return RedirectResponse(f"/{chosen}/", 303, {"vary": "accept-language"})
 

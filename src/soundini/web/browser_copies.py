@@ -1,4 +1,4 @@
-"""Write copies of uploads and results in formats that every browser plays. Each copy lies beside its original."""
+"""Transcode uploads and results to formats that every browser plays. Each copy is stored next to its original."""
 
 import io
 import math
@@ -26,7 +26,7 @@ PREVIEW_SIDE = 800
 _CRF = 23
 _JPEG_QUALITY = 82
 _PHOTOGRAPH_FRAME_SECONDS = 10
-"""Duration of a frame in the copy of a photograph. The page plays that copy only for its clock."""
+"""Frame duration of the video made from a photograph. The page plays that video only as a clock."""
 
 
 def as_jpeg(frame: np.ndarray) -> bytes:

@@ -1,7 +1,7 @@
 """Turn a click on a frame into a mark: the point or box, as written for ``--object``, that selects the clicked object.
 
 A point alone can select too much, such as a cup together with the arm that holds it. That happens without SAM, or where SAM is
-unsure. The mark is then a box around the piece under the click.
+unsure. The mark is then a box around the connected component (the *piece*) under the click.
 """
 
 from collections.abc import Callable
@@ -13,18 +13,18 @@ from soundini.base.boxes import Box, bounds
 from soundini.scene.masks.objects import Mark
 
 Segmenter = Callable[[str], tuple[np.ndarray, np.ndarray]]
-"""Takes marks, and returns their frame, ``uint8 [H, W, 3]``, and the mask that they select in it, ``bool [H, W]``."""
+"""Takes marks as text, and returns the marked frame, ``uint8 [H, W, 3]``, and the selected mask, ``bool [H, W]``."""
 
 _MIN_WHOLE_SHARE = 0.9
-"""Share of a mask that the clicked piece must cover to count as all of it."""
+"""Minimum fraction of a mask that the clicked piece must cover for the point to be kept as the mark."""
 _MIN_SIMILARITY = 0.7
-"""Similarity of colours from which two masks may show the same object."""
+"""Minimum colour similarity for two masks to be treated as the same object."""
 _SIMILARITY_MARGIN = 0.05
-"""Margin by which a second guess has to be better than the first."""
+"""Margin by which an alternative mask's colour similarity must exceed the clicked piece's."""
 _CLICK_TOLERANCE = 0.02
-"""Distance by which a click may miss its object, as a share of the frame's longer side."""
+"""Maximum distance by which a click may miss its object, as a fraction of the frame's longer side."""
 _MIN_SPECK_CONTRAST = 50.0
-"""Least distance in RGB of a very small object from its surroundings."""
+"""Minimum RGB distance between a very small object and its surroundings."""
 _MIN_SPECK_PIXELS = 16
 
 
@@ -79,7 +79,7 @@ def _piece_at(click: Mark, mask: np.ndarray) -> np.ndarray:
 
 
 def _speck_at(click: Mark, frame: np.ndarray) -> Box | None:
-    """Find a very small object at a click by its colour. SAM takes a point on one for the ground, but tracks its box."""
+    """Find a very small object at a click by its colour. SAM needs its box, since a point on it selects the ground."""
     (x, y), radius = _pixel(click, frame), round(2 * _CLICK_TOLERANCE * max(frame.shape))
     left, top = max(0, x - radius), max(0, y - radius)
     patch = frame[top : y + radius + 1, left : x + radius + 1].astype(np.float32)
@@ -102,7 +102,7 @@ def _histogram(frame: np.ndarray, mask: np.ndarray) -> np.ndarray:
 
 
 def _box_mark(box: Box, click: Mark, mask: np.ndarray) -> str:
-    """Write a box in pixels of a mask as a mark in the click's frame."""
+    """Format a box, given in pixels of ``mask``, as a mark in the click's frame."""
     corners = np.divide([[box.x, box.y], [box.right, box.bottom]], mask.shape[::-1])
     near, far = corners.clip(0, 1)
     return ",".join(f"{share:.4f}" for share in (*near, *(far - near))) + f"@{click.point.moment}"

@@ -1,6 +1,6 @@
-"""Tell whether the models of the paper's method are installed, and download them when a visitor asks for it.
+"""Report whether the models for diffusion are installed, and download them when a visitor asks for it.
 
-``make web`` starts the server while torch is still being installed, so whatever imports torch has to check that first.
+``make web`` starts the server while torch is still being installed, so code must check that before it imports torch.
 """
 
 import logging
@@ -22,14 +22,14 @@ _LOG = logging.getLogger("soundini.web")
 
 
 def refuse_while_installing(request: EditRequest) -> None:
-    """Refuse an edit that would import torch before all of it is there."""
+    """Refuse an edit that would import torch while it is still being installed."""
     needs_torch = (is_sampled(x, request.models) or x.guidance.words for x in request.recipes)
     if is_installing() and request.models != READY_PACK and any(needs_torch):
         raise _still_installing()
 
 
 def require_paper() -> None:
-    """Refuse the paper's method if this server lacks what it needs."""
+    """Raise an error if this server lacks the requirements of the paper's diffusion method."""
     if is_installing():
         raise _still_installing()
     require_method()
@@ -48,11 +48,11 @@ def _bytes_of(entries: list[Entry]) -> int:
 class ModelDownload:
     """The state and the download of a model, which all visitors share.
 
-    Asking for either raises a :class:`~soundini.errors.ModelError` if torch is not installed.
+    Its methods, except :meth:`cancel`, raise a :class:`~soundini.errors.ModelError` if torch is not installed.
 
     Args:
         name: as for ``soundini weights fetch``.
-        loading: held while torch is imported.
+        loading: the lock to hold while importing torch.
     """
 
     def __init__(self, name: str, limits: Limits, loading: threading.Lock) -> None:
@@ -81,7 +81,7 @@ class ModelDownload:
         return self._state() == "ready"
 
     def start(self) -> None:
-        """Begin the download, unless the model is there or on its way."""
+        """Start the download, unless the model is installed or already downloading."""
         with self._starting:
             state = self._state()
             if state == "forbidden":

@@ -1,7 +1,7 @@
-"""Let drafts go before scene analysis when both compete for the processor.
+"""Give draft previews priority over scene analysis when both compete for the processor.
 
 A *draft* is the preview that a visitor watches while a long video is still being analysed. It is drawn only a little ahead of its
-playback, and the analysis gets the time that is left.
+playback, and the analysis gets the remaining processor time.
 """
 
 import threading
@@ -10,14 +10,14 @@ from collections.abc import Generator, Iterator
 from contextlib import closing
 
 _MIN_LEAD_SECONDS = 1.0
-"""The analysis waits until every draft is so far ahead of its playback."""
+"""The analysis waits until every draft is at least this far ahead of its playback."""
 _MAX_LEAD_SECONDS = 2.0
 _MAX_WAIT_SECONDS = 2.0
-"""Longest wait of one step, so that the analysis ends on a slow machine too."""
+"""Maximum wait per step, so that the analysis finishes on a slow machine too."""
 
 
 class DraftPriority:
-    """Knows whether any draft is behind. Any thread may use it."""
+    """Tracks whether any draft is falling behind its playback. It is thread-safe."""
 
     def __init__(self) -> None:
         self._changed = threading.Condition()

@@ -28,7 +28,7 @@ from soundini.models.pack import Pack
 from soundini.scene.footage import Footage
 from soundini.scene.mattes import matte_source
 from soundini.web.browser_copies import PREVIEW_SIDE
-from soundini.web.form import EditForm, changed_by_sound
+from soundini.web.form import EditForm, update_sounds
 from soundini.web.lru_cache import LruCache
 from soundini.web.objects import Trace
 from soundini.web.preview_footage import cut_footage, still_footage
@@ -44,10 +44,10 @@ _MASK_FIELDS = {
 
 @dataclass(frozen=True, eq=False, kw_only=True)
 class PreviewEdit(FileEdit):
-    """An edit whose source frames come from a cache of small copies. It need not be closed.
+    """An edit whose source frames come from a cache of downscaled frames. It need not be closed.
 
     Args:
-        masks_owner: deletes the mask files when nothing refers to it any more.
+        masks_owner: keeps the mask files alive. They are deleted when this object is garbage-collected.
         is_approximate: whether a source frame may be replaced by a neighbour that is quicker to decode.
     """
 
@@ -67,7 +67,7 @@ class PreviewEdit(FileEdit):
                 yield VideoFrame(numbers[row], self.began + time, end - time, rgb)
 
     def scaled_to(self, side: int, *, is_approximate: bool) -> PreviewEdit:
-        """Return the same edit for frames with at most so many pixels a side."""
+        """Return the same edit, downscaled so that the longer side has at most ``side`` pixels."""
         passes = ReadEdit.shrunk(
             self.passes, size_within((self.info.height, self.info.width), side)
         )
@@ -75,7 +75,7 @@ class PreviewEdit(FileEdit):
 
 
 class EditCache:
-    """Plans previews with ``quick`` or ``fine`` mattes. Only one thread at a time may use it, or the edits that it returns."""
+    """Plans previews with ``quick`` or ``fine`` mattes. Neither the cache nor the edits that it returns are thread-safe."""
 
     def __init__(self, mattes: str) -> None:
         self._forced_settings = {"mattes": mattes, "effect__figures": "parsed"}
@@ -86,7 +86,7 @@ class EditCache:
         self._plans = LruCache[PreviewEdit](_CACHE_SIZE)
 
     def covering_key(self, key: FootageKey) -> FootageKey | None:
-        """Return the key of cached footage that contains all frames of a key, or None. Any thread may call this."""
+        """Return the key of cached footage that covers the frame range of ``key``, or None. This method is thread-safe."""
         path, first, stop = key
         covering = (
             other
@@ -98,14 +98,14 @@ class EditCache:
         return key if key in self._footage else next(covering, None)
 
     def footage(self, info: VideoInfo, key: FootageKey) -> Footage | None:
-        """Return cached footage, cut out of a longer one if necessary, or None."""
+        """Return cached footage, cut out of a longer cached range if necessary, or None."""
         if (covering := self.covering_key(key)) is None:
             return None
-        whole = self._footage[covering]
-        frames = range(key[1], min(key[2] or whole.frames.stop, whole.frames.stop))
+        longer = self._footage[covering]
+        frames = range(key[1], min(key[2] or longer.frames.stop, longer.frames.stop))
         if covering == key or not frames:
-            return whole if frames else None
-        cut = partial(cut_footage, whole, frames, info, self.small_frames)
+            return longer if frames else None
+        cut = partial(cut_footage, longer, frames, info, self.small_frames)
         return self._cut_footage.get_or_make(key, cut)
 
     def add_footage(self, key: FootageKey, footage: Footage) -> None:
@@ -132,8 +132,8 @@ class EditCache:
 
         def make_plan() -> PreviewEdit:
             for_masks = request if form.is_described else _without_sounds(request)
-            whole_frame = {"mask": MaskRequest(whole_frame=True)}  # until the traces are put in
-            for_masks = changed_by_sound(for_masks, [whole_frame if x else {} for x in form.traced])
+            whole_frame = {"mask": MaskRequest(whole_frame=True)}  # replaced by the traces
+            for_masks = update_sounds(for_masks, [whole_frame if x else {} for x in form.traced])
             prepared, masks = self._masks.get_or_make(
                 _masks_key(form, request, is_draft=is_draft),
                 lambda: self._make_masks(for_masks, pack, is_draft=is_draft),
@@ -195,4 +195,4 @@ def _without_sounds(request: EditRequest) -> EditRequest:
         recipe.model_copy(update={"sound": SoundConfig()}).replace(**any_effect)
         for recipe in request.recipes
     ]
-    return changed_by_sound(request, [{"sound": NO_SOUND}] * len(recipes)).with_recipes(recipes)
+    return update_sounds(request, [{"sound": NO_SOUND}] * len(recipes)).with_recipes(recipes)

@@ -77,7 +77,7 @@ def edit_request(
 
 
 def job_label(form: EditForm, label_of: Callable[[str], str]) -> str:
-    """Name a job by its files and by what was chosen for them: ``dog.mp4 + fire.wav + sea + paper``."""
+    """Build a job's label from its file names and the chosen effects: ``dog.mp4 + fire.wav + sea + paper``."""
     with blaming("video"):
         video = label_of(form.video)
     sounds, choices = [], []
@@ -153,7 +153,7 @@ def _mask_request(
         painted = {frame: _resized(path, size) for frame, path in painted.items()}
     if drawn:
         shapes = np.maximum.reduce([shape_mask(kind, text, size) for kind, text in drawn.items()])
-        if not painted:  # they are drawn on the first frame of the part
+        if not painted:  # the shapes apply to the first edited frame
             write_whole(folder / "mask-0.png", mask_png(shapes))
             return MaskRequest(paths=(str(folder / "mask-0.png"),))
         for frame, path in painted.items():
@@ -172,13 +172,13 @@ def _corrections(form: EditForm, files: Mapping[str, StoredFile]) -> dict[str, t
 
 
 def _drawn_shapes(form: EditForm) -> dict[ShapeKind, str]:
-    """Return the shapes of a form in the notation of ``soundini edit``, as shares of the frame."""
+    """Return the shapes of a form in the notation of ``soundini edit``, in fractions of the frame."""
     shapes: dict[ShapeKind, tuple[float, ...] | None] = {"box": form.box, "ellipse": form.ellipse}
     return {kind: ",".join(f"{n:.12f}" for n in shape) for kind, shape in shapes.items() if shape}
 
 
 def _resized(path: Path, size: tuple[int, int]) -> Path:
-    """Return a copy of a mask at some height and width. It is written once, next to the upload."""
+    """Return a copy of a mask resized to ``(height, width)``. The copy is cached next to the upload."""
     width, height = picture_size(path)
     if (height, width) == size:
         return path

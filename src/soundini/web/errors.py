@@ -28,7 +28,7 @@ class TooLargeError(MediaError):
 
 @contextmanager
 def blaming(field: str) -> Iterator[None]:
-    """Attribute the errors that are raised inside to a field of the form. The innermost call counts."""
+    """Attribute errors raised in this context to a field of the form. If calls are nested, the innermost wins."""
     try:
         yield
     except SoundiniError as error:
@@ -46,7 +46,7 @@ def field_of(error: BaseException) -> str:
 
 @contextmanager
 def hiding_paths(labels: Mapping[Path, str]) -> Iterator[None]:
-    """Apply :func:`without_paths` to the errors that are raised inside."""
+    """Apply :func:`without_paths` to errors raised in this context."""
     try:
         yield
     except SoundiniError as error:

@@ -1,7 +1,7 @@
-"""Estimate how long an edit will take, from its form alone. The page shows this as the price of a button.
+"""Estimate how long an edit will take, from its form alone. The page shows the estimate on the button that starts the edit.
 
-``editing/cost.py`` needs an edit that has been planned, which takes too long after every change. A *take* is a job that runs the
-paper's method. Sampling is counted in *products*: one is the time that this machine takes to multiply two stacks of matrices.
+``editing/cost.py`` needs a planned edit, which is too slow after every change. A *take* is a job that runs diffusion, and the
+*prior* is its diffusion model. Sampling time is measured in *products*, the time of a benchmark matrix product on this machine.
 """
 
 from collections import deque
@@ -23,7 +23,7 @@ from soundini.scene.objects.following import FOLLOWING_SECONDS, load_network
 from soundini.web.form import EditForm, steps_of
 from soundini.web.resolved_form import ResolvedForm
 
-# Processor seconds of each stage of an export: for a frame, and in addition for each million pixels of it.
+# Processor seconds of each stage of an export: (per frame, per megapixel of the frame).
 _CODING = (0.0, 0.11)
 _FULL_SIZE_DRAWING = (0.0, 0.06)
 _PARSING = (0.015, 0.05)
@@ -34,29 +34,29 @@ _PAINTING = (0.07, 0.23)
 _COMPOSITING = (0.05, 0.15)
 
 _EXPORT_FACTOR = 1.2
-"""Processor time of drawing an exported frame, over that of a frame of the live preview."""
+"""Ratio of the processor time of drawing an exported frame to that of a preview frame."""
 _PREVIEW_FRAME_SECONDS = 0.045
-"""Processor time of a frame of the live preview, until one has been timed."""
+"""Default processor time of a preview frame, used until one has been timed."""
 _COPYING_SECONDS = 0.05
-"""Processor time for a million pixels of unedited frames. They are written to the result, and to the copy of its source."""
+"""Processor time per megapixel of unedited frames. They are written twice: to the result, and to the copy of the source."""
 LOADING_SECONDS = 10
-"""Time in which a server's first take imports its libraries and loads its networks."""
+"""Time that a server's first take spends importing libraries and loading networks."""
 _THREAD_EXPONENT = 0.7
 """Speed grows with the number of threads to this power."""
 _MATRIX_STACK = 512, 64, 64
-"""The matrices are so small that one thread multiplies them. On a busy machine, several would mostly wait for each other."""
+"""Shape of the benchmark matrices. They are small enough for one thread, since several would stall on a busy machine."""
 _LOADING_PRODUCTS = 3500
 """Time of loading CLIP and the prior."""
 _MATERIAL_VIEW_PRODUCTS = 62
-"""Time of one view for CLIP in one step of sampling a material."""
+"""Time per CLIP view and step of sampling a material."""
 _TAKE_PIXEL_PRODUCTS = 1.87e-4
-"""Time of a pixel of a frame or of its views in a step of ``paper-small``. Its prior is slim, and only some frames are guided."""
+"""Time per step and pixel (of the frame and CLIP views) with ``paper-small``, which has a slim prior and sparse guidance."""
 _PRIOR_PIXEL_SECONDS = 1.5e-5
-"""Processor time of any other prior for a pixel, until that prior has been loaded and timed."""
+"""Default processor time per pixel and step of any other prior, used until that prior has been loaded and timed."""
 _CLIP_VIEW_SIDE = 224
 _USUAL_FRAME_RATE = 24
 _MIN_FRAMES_TO_LEARN = 5
-"""Shorter edits say little: most of their time goes into starting."""
+"""Minimum length of an edit that corrects the estimates. Shorter edits are dominated by their start-up time."""
 _REMEMBERED_PARTS = 64
 
 
@@ -64,13 +64,13 @@ class Estimator:
     """Estimates how long edits take on this machine. Each finished edit corrects the next estimate.
 
     Args:
-        has_own_prior: whether takes are sampled by another prior than that of ``paper-small``.
+        has_own_prior: whether takes use a custom prior instead of the one in ``paper-small``.
     """
 
     def __init__(self, models: str, *, has_own_prior: bool = False) -> None:
         self._models = models
         self._has_own_prior = has_own_prior
-        self._prior_pixel_seconds: dict[bool, float] = {}  # by whether it is the prior of takes
+        self._prior_pixel_seconds: dict[bool, float] = {}  # keyed by `is_take`
         self._threads = 0
         self._load_factor = 1.0  # wall time over processor time
         self._preview_frame: tuple[float, float] | None = None  # its wall and processor seconds
@@ -92,7 +92,7 @@ class Estimator:
 
             seconds, side = time_network(with_prior(pack).denoiser)
             self._prior_pixel_seconds[is_take] = seconds / side**2
-        if self._preview_frame is None:  # which would tell the same
+        if self._preview_frame is None:  # a timed preview already includes the load
             _, self._load_factor = _time_product()
         self._threads = thread_count()
 
@@ -100,8 +100,8 @@ class Estimator:
         """Estimate the seconds of an edit, or return None before :meth:`calibrate`.
 
         Args:
-            untracked: number of its objects that are still to be tracked.
-            has_samples: whether the samples of a take are stored, so that it only composites.
+            untracked: number of the edit's objects that are still to be tracked.
+            has_samples: whether the take's samples are already stored, so that only compositing remains.
         """
         form, facts = edit.form, edit.facts
         pixels = facts.width * facts.height
@@ -122,7 +122,7 @@ class Estimator:
     def frames_seconds(
         self, recipe: Recipe, frames: int, pixels: int, form: EditForm, untracked: int = 0
     ) -> float | None:
-        """Estimate the work on some frames of so many pixels each, apart from sampling a take or a material."""
+        """Estimate the time for ``frames`` frames of ``pixels`` pixels each, without the sampling of a take or a material."""
         if not self._threads:
             return None
         wall_seconds, processor_seconds = self._preview_frame or (
@@ -147,7 +147,7 @@ class Estimator:
             elif single.object or (single.region and is_drawn):
                 stages.append(_PARSING)
         work = sum(fixed + by_size * pixels / 1e6 for fixed, by_size in stages)
-        if form.is_generated:  # a take outlasts whatever keeps the machine busy now
+        if form.is_generated:  # a take is long, so the current load is ignored
             loading = 0 if "take" in self._corrections else LOADING_SECONDS
             return slowness() * (loading + frames * work / self._speedup)
         seconds = work * wall_seconds / processor_seconds
@@ -157,7 +157,7 @@ class Estimator:
         return self._drawing_correction * frames * seconds
 
     def copying_seconds(self, edit: ResolvedForm) -> float:
-        """Estimate the time for the frames in which no sound acts."""
+        """Estimate the time of copying the frames that no sound affects."""
         frames = max(0, edit.frame_count - edit.edited_frame_count)
         megapixels = frames * edit.facts.width * edit.facts.height / 1e6
         return slowness() * _COPYING_SECONDS * megapixels / self._speedup
@@ -172,9 +172,9 @@ class Estimator:
         )
 
     def _take_seconds(self, recipe: Recipe, span: tuple[float, float], frame_rate: float) -> float:
-        """Estimate the time in which ``paper-small`` samples one sound. Onsets and cuts add some."""
-        bars = parse_during(recipe.sound.during) or (span,)
-        lengths = (round((min(b, span[1]) - max(a, span[0])) * frame_rate) for a, b in bars)
+        """Estimate the time that ``paper-small`` takes to sample one sound. Onsets and cuts add time that is not included."""
+        spans = parse_during(recipe.sound.during) or (span,)
+        lengths = (round((min(b, span[1]) - max(a, span[0])) * frame_rate) for a, b in spans)
         stride = stride_at(recipe.window, frame_rate)
         frames = sum(len(spread_keyframes(0, n, (), stride)) for n in lengths if n > 0)
         augment = recipe.guidance.augment
@@ -193,7 +193,7 @@ class Estimator:
     def learn_from_preview(self, wall_seconds: float, processor_seconds: float) -> None:
         """Record the time of a frame of the live preview, which shows what the effect costs and how busy the machine is."""
         if processor_seconds > 0:
-            if self._preview_frame is None:  # the correction was made for the default time
+            if self._preview_frame is None:  # the correction was based on the default time
                 self._drawing_correction = 1.0
             self._preview_frame = wall_seconds, processor_seconds
 
@@ -206,7 +206,7 @@ class Estimator:
             self._drawing_correction *= seconds / expected
 
     def learn_from_sampling(self, kind: Literal["take", "material"], ratio: float) -> None:
-        """Correct an estimate by half of its error, as the rest may be chance. ``ratio`` is real time over estimated time."""
+        """Update a correction by the square root of ``ratio``, real over estimated time, since some error is chance."""
         self._corrections[kind] = self._corrections.get(kind, 1.0) * ratio**0.5
 
     def remember_tracked_figures(self, form: EditForm) -> None:
@@ -219,7 +219,7 @@ def _part_of(form: EditForm) -> object:
 
 
 def _time_product() -> tuple[float, float]:
-    """Return the least seconds of a product, and the factor by which other work slows it now."""
+    """Return the best time of the benchmark matrix product, in seconds, and the current slowdown from other load."""
     matrices = np.ones(_MATRIX_STACK, np.float32)
     return time_trial(lambda: matrices @ matrices)
 

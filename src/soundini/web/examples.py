@@ -41,9 +41,9 @@ _SCENES = {
 }
 """The clip of each scene, its first frame, and one past its last."""
 _PAPER = "paper"
-"""The example of the paper's method. Its result ships with soundini, so it plays without models."""
+"""Name of the diffusion example. Its result ships with soundini, so it plays without models."""
 _PAPER_LAYER = Path(__file__).with_name("generated.webm")
-"""Transparent layer of that example's fire. Its light is blurred beyond the flames, to hide the clip, which is not ours."""
+"""That example's fire, as a transparent layer. Its glow is blurred, so that the file does not reveal the third-party clip."""
 _MATERIAL = "material"
 """The example in which the figures turn into gold."""
 _EXAMPLES = {
@@ -57,7 +57,7 @@ _EXAMPLES = {
     _MATERIAL: ("cyclist", ""),
     _PAPER: ("cellar", "0.4,0.08,0.82,0.08,0.82,0.82,0.4,0.82"),
 }
-"""The scene of each example, and the polygon to edit, in shares of the frame. Without one, the whole frame is edited."""
+"""The scene of each example, and the polygon to edit, in fractions of the frame. An empty polygon means the whole frame."""
 _OWNER = "examples"
 """Owner of the uploads from which the previews of the examples are drawn."""
 
@@ -71,7 +71,7 @@ def example_names() -> tuple[str, ...]:
 
 
 class Examples:
-    """Gives the examples to visitors, and renders their previews.
+    """Adds the examples to visitors' uploads, and renders their previews.
 
     Args:
         play: see :meth:`soundini.web.service.EditService.play`.
@@ -119,7 +119,7 @@ class Examples:
             return form.replace(masks=[{"frame": 0, "file": mask}])
 
     def render(self, name: str, suffix: Literal["jpg", "mp4"]) -> tuple[Path, Path]:
-        """Return the middle frame or the whole video of an example's edit, which is drawn once, and the source clip."""
+        """Return the paths of an example's cached edit (its middle frame as JPEG, or the whole video) and of its source clip."""
         form = self.add_to(_OWNER, name)
         source = self._uploads.find(_OWNER, form.video).path
         if name == _PAPER:
@@ -146,7 +146,7 @@ def _middle_frame_of(form: EditForm, source: Path) -> EditForm:
 
 
 def _paper_layers() -> Iterator[Image.Image]:
-    decoder = av.VideoCodecContext.create("libvpx-vp9", "r")  # FFmpeg's own ignores transparency
+    decoder = av.VideoCodecContext.create("libvpx-vp9", "r")  # FFmpeg's native decoder drops alpha
     with av.open(_PAPER_LAYER) as container:
         for packet in container.demux(video=0):
             for frame in decoder.decode(packet):

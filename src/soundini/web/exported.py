@@ -1,6 +1,6 @@
-"""Prepare the recipe that a visitor downloads, as a file or inside an MP4, and read it from such a file again.
+"""Prepare the recipe (an edit's settings and inputs) for download, as JSON or inside an MP4, and read it back from either.
 
-An exported recipe repeats the edit on any machine, so it carries its masks. It reveals nothing about the server's folders.
+An exported recipe must reproduce the edit on any machine, so it embeds its masks. It reveals none of the server's paths.
 """
 
 import base64
@@ -32,7 +32,7 @@ def exported_recipe(path: Path) -> dict[str, Any]:
     has_labels = bool(request["recipe"]["region"].get("label"))
     for name in MaskRequest.model_validate(request["mask"]).files:
         if (file := Path(resolve_named(path.parent, str(name)))).is_file():
-            data = file.read_bytes() if has_labels else _bare_mask(file)
+            data = file.read_bytes() if has_labels else _reencoded_mask(file)
             content["inputs"][name.as_posix()] = sha256 = hashlib.sha256(data).hexdigest()
             masks[sha256] = base64.b64encode(data).decode()
     for name in ("models", "prior", "listener"):
@@ -43,14 +43,14 @@ def exported_recipe(path: Path) -> dict[str, Any]:
     return {**content, "carried_masks": masks} if masks else content
 
 
-def _bare_mask(file: Path) -> bytes:
-    """Encode a mask anew. A file that was cut out of a photograph would still hold its pixels and its GPS position."""
+def _reencoded_mask(file: Path) -> bytes:
+    """Re-encode a mask. A mask cut out of a photograph would otherwise leak the photograph's pixels and GPS position."""
     width, height = picture_size(file)
     return mask_png(read_mask_image(file, (height, width)))
 
 
 def recipe_box(recipe: str) -> bytes:
-    """Return a recipe as a box for the end of an MP4, or no bytes if it is too long to be read again."""
+    """Encode a recipe as a box to append to an MP4. Return no bytes if it exceeds the size limit for reading it back."""
     content = _BOX_TYPE + recipe.encode()
     size = 4 + len(content)
     return b"" if len(content) > MAX_JSON else size.to_bytes(4, "big") + content

@@ -1,4 +1,4 @@
-"""The methods of the service that need only an upload and no edit: its frames, what is in them, and thumbnails of effects.
+"""The service methods that need only an upload and no edit: its frames, their segmentation, and thumbnails of effects.
 
 :class:`~soundini.web.service.EditService` inherits them. All images are ``uint8`` arrays, ``[H, W, 3]`` or ``[H, W]``.
 """
@@ -31,9 +31,9 @@ from soundini.web.thumbnails import THUMBNAIL_SIDE, Thumbnails
 from soundini.web.uploads import Uploads
 
 PARSED_SIDE = 512
-"""Longest side, in pixels, of the frames in which parts of the scene and objects are found."""
+"""Longest side, in pixels, of the frames that are segmented into scene parts and objects."""
 _CACHED_PARSES = 16
-"""Parsed frames that are kept in memory, so that the next click in one of them is answered at once."""
+"""Number of segmented frames that are cached, so that another click in the same frame is answered at once."""
 
 
 class FileService:
@@ -53,7 +53,7 @@ class FileService:
 
     @cached_property
     def sound_classes(self) -> tuple[str, ...]:
-        """The classes of sounds that the models know, or draw. Models that understand texts have none."""
+        """The sound classes that the models recognise or draw. Text-guided models have none."""
         with self._loading:
             if self.models == EMBEDDED:
                 return tuple(sorted({NO_EFFECT, *all_triggers()}))
@@ -77,7 +77,7 @@ class FileService:
             return playable_upload(file)
 
     def frame(self, owner: str, file_id: str, index: int, side: int) -> np.ndarray:
-        """Return a frame of a video, scaled down to at most ``side`` pixels a side."""
+        """Return a frame of a video, downscaled so that its longer side has at most ``side`` pixels."""
         frames = self.uploads.facts(owner, file_id).frames
         if 0 <= index < frames:
             with self.uploads.open(owner, file_id) as reader:
@@ -93,7 +93,7 @@ class FileService:
         self, owner: str, file_id: str, index: int, name: str, settings: Sequence[str] = ()
     ) -> np.ndarray:
         """Return a thumbnail of an effect on a frame. ``settings`` are the effect's own, as ``name=value``."""
-        self.uploads.find(owner, file_id)  # refuses files of others, which may be cached
+        self.uploads.find(owner, file_id)  # checks ownership before the cache is used
         read_frame = partial(self.frame, owner, file_id, index, THUMBNAIL_SIDE)
         return self._thumbnails.draw((file_id, index), read_frame, find_effect(name).name, settings)
 
@@ -111,7 +111,7 @@ class FileService:
         self, owner: str, file_id: str, index: int, x: float, y: float, *, smaller: bool = False
     ) -> np.ndarray:
         """Return the mask of the object at a point of a frame, or of a ``smaller`` piece of it, found by its colours."""
-        self.uploads.find(owner, file_id)  # refuses files of others, which may be cached
+        self.uploads.find(owner, file_id)  # checks ownership before the cache is used
 
         def parse() -> ObjectPicker:
             frame = self.frame(owner, file_id, index, PARSED_SIDE)
@@ -130,7 +130,7 @@ class FileService:
         start: float = 0.0,
         end: float | None = None,
     ) -> np.ndarray:
-        """Return a filmstrip of ``count`` small frames between two seconds. In a long video, each is the nearest keyframe."""
+        """Return a filmstrip of ``count`` small frames from ``start`` to ``end``, in seconds. A long video gives keyframes."""
         facts = self.uploads.facts(owner, file_id)
         width = max(1, round(height * facts.width / facts.height))
         strip = np.zeros((height, count * width, 3), np.uint8)

@@ -1,7 +1,7 @@
 """The form: the JSON by which the page or a program asks for an edit. This module also turns a form into a recipe.
 
 A form names files by the ids of their uploads. It holds the fields of its first sound itself, and those of further sounds in
-``also``. A sound with a ``description`` gets a material, or with ``generate`` the paper's method. Any other gets a drawn effect.
+``also``. A sound gets a drawn effect, or with a ``description`` a material, or with ``generate`` diffusion (the paper's method).
 The docstrings of the fields are the API's reference.
 """
 
@@ -26,9 +26,9 @@ FileId = Annotated[str, Field(pattern=r"^[0-9a-f]{32}$")]
 _FrameShare = Annotated[float, Field(ge=-1, le=1)]
 Scope = Literal["frame", "eight", "all"]
 READY = "ready"
-"""The ``material`` of a form whose description names a ready one."""
+"""Value of ``material`` if the description names a built-in material."""
 EXAMPLE = "example"
-"""The ``film`` of a form that takes the shipped result of the example of diffusion."""
+"""Value of ``film`` that selects the shipped result of the diffusion example."""
 FIELD_SETTINGS = {
     "seed": "seed",
     "method": "method",
@@ -42,7 +42,7 @@ FIELD_SETTINGS = {
     "times": "sound.times",
     "during": "sound.during",
 }
-"""Fields of a form that are settings of a recipe; one that is None, empty or ``auto`` leaves the preset's value."""
+"""The recipe setting for each field of a form. A value of None, empty or ``auto`` keeps the preset's value."""
 _PER_SOUND_SETTINGS = ("sound.", "effect.name", "effect.place", "effect.settings")
 """Settings that further sounds do not inherit from the first."""
 _Moment = Annotated[str, Field(pattern=r"^[0-9]{1,9}(\.[0-9]{1,9}s|s)?$")]
@@ -206,19 +206,19 @@ class EditForm(FurtherSound):
 
     @property
     def traced(self) -> list[bool]:
-        """For each sound, whether its object can be previewed while it is tracked. ``add`` and ``keep`` need the whole matte."""
+        """For each sound, whether its object can be previewed during tracking. ``add`` and ``keep`` need the finished matte."""
         return [bool(x.object) and not (x.add or x.keep or self.keep) for x in self.all_sounds]
 
     def without_corrections(self, sounds: Container[int]) -> EditForm:
-        """Return the same form, in which the sounds with some numbers have no ``add`` and ``keep``."""
+        """Return a copy in which ``add`` and ``keep`` are cleared for the sounds with the given indices."""
         numbers = range(len(self.all_sounds))
-        return changed_by_sound(
+        return update_sounds(
             self, [{"add": (), "keep": ()} if n in sounds else {} for n in numbers]
         )
 
     @property
     def has_fixed_masks(self) -> bool:
-        """Whether all masks are known without analysing the video. Objects count, as far as they have been tracked."""
+        """Whether all masks are known without analysing the video. For objects, the frames tracked so far are enough."""
         return not self.needs_clip and not any(
             x.tracks
             or x.region
@@ -255,7 +255,7 @@ class EditForm(FurtherSound):
         return self.model_copy(update=plain | changes)
 
     def pack(self, default: str) -> str:
-        """Name the model pack that the form needs, on a server with a default one."""
+        """Name the model pack that the form needs. ``default`` is the server's pack."""
         if self.is_generated:
             return SMALL_PACK
         return LIGHT_PACK if self.needs_clip else READY_PACK if self.is_described else default
@@ -270,7 +270,7 @@ class EditForm(FurtherSound):
 
     @property
     def each(self) -> tuple[EditForm, ...]:
-        """One form for each sound, as if it were the only one."""
+        """A single-sound form for each of the sounds."""
         first = self.model_copy(update={"also": ()})
         shared = tuple(
             line for line in self.settings if not line.lstrip().startswith(_PER_SOUND_SETTINGS)
@@ -286,7 +286,7 @@ class EditForm(FurtherSound):
         return tuple(x if x.generate else x.model_copy(update=drawn) for x in (first, *others))
 
 
-def changed_by_sound[Edit: (EditForm, EditRequest)](
+def update_sounds[Edit: (EditForm, EditRequest)](
     edit: Edit, changes: Sequence[Mapping[str, Any]]
 ) -> Edit:
     """Copy a form or a request with new values for the fields of each sound."""
@@ -331,7 +331,7 @@ def settings_of(form: EditForm) -> dict[str, Any]:
 
 
 def recipe_of(form: EditForm, limits: Limits, models: str, prior: str = "") -> Recipe:
-    """Return the settings that a form asks for, on a server with these models and this prior for ``generate``."""
+    """Build the recipe of a form's first sound. ``models`` and ``prior`` (for ``generate``) are the server's."""
     first = form.each[0]
     pack = first.pack(models)
     preset = preset_for(pack, first.preset or preset_of(pack), prior if form.generate else "")
@@ -340,7 +340,7 @@ def recipe_of(form: EditForm, limits: Limits, models: str, prior: str = "") -> R
     if form.description is not None and not (form.generate and is_baseline):
         recipe = recipe.replace(method="soundini" if form.generate else "auto")
     if is_sampled(recipe, pack):
-        _refuse_excess(recipe, limits)
+        _check_limits(recipe, limits)
     return recipe
 
 
@@ -352,7 +352,7 @@ def steps_of(recipe: Recipe) -> int:
     return recipe.sampling.steps * candidates
 
 
-def _refuse_excess(recipe: Recipe, limits: Limits) -> None:
+def _check_limits(recipe: Recipe, limits: Limits) -> None:
     steps = steps_of(recipe)
     if recipe.method == "layered-atlases":
         steps = max(steps, recipe.atlases.steps)
@@ -362,11 +362,11 @@ def _refuse_excess(recipe: Recipe, limits: Limits) -> None:
         "window.frames": (recipe.window.frames, limits.window_frames),
         "guidance.augment.views": (recipe.guidance.augment.views, limits.views),
     }
-    for name, (value, most) in amounts.items():
-        if value > most:
+    for name, (value, limit) in amounts.items():
+        if value > limit:
             raise ConfigError(
                 "{name}: {value} is more than the {most} that are allowed here",
                 name=name,
                 value=value,
-                most=most,
+                most=limit,
             )

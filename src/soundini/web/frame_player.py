@@ -1,7 +1,7 @@
-"""Draw the live preview of an edit: small JPEG frames, in order, from any frame on.
+"""Draw the live preview of an edit as a stream of small JPEG frames, starting at any frame.
 
-The preview never samples. Drawn effects stand in for the paper's method. A *draft* is a preview that does not wait for scene
-analysis, and assumes a static camera.
+The preview never runs diffusion; drawn effects stand in for it. A *draft* is a preview that does not wait for scene analysis,
+and assumes a static camera. The *part* is the range of frames that is edited.
 """
 
 import hashlib
@@ -57,7 +57,7 @@ from soundini.web.uploads import PREVIEW_FILES, folder_bytes, id_folders
 from soundini.web.views import HandleView, Marks
 
 _MAX_DETAIL = 640
-"""Highest ``region.detail`` of a preview. Fewer pixels take less time."""
+"""Maximum ``region.detail`` of a preview, to keep it fast."""
 _EFFECT_SETTINGS = {"method": "drawn", "effect__exposures": 1, "effect__figures": "parsed"}
 _MATERIAL_SETTINGS = {
     "effect__figures": "parsed",
@@ -65,14 +65,14 @@ _MATERIAL_SETTINGS = {
     "compute__checkpoint": False,
     "compute__offload": False,
 }
-"""Fixed settings of ``compute`` skip the search for a way of sampling that fits into the memory."""
+"""Fixing the ``compute`` settings skips the search for a sampling configuration that fits into memory."""
 _MAX_CACHED_BYTES = 256 * MIB
-"""Size of all drawn frames of a visitor that are kept on disk."""
+"""Maximum size of a visitor's cached preview frames on disk."""
 _MIN_APPROXIMATE_RATE = 4
-"""Frames a second from which nobody sees that a draft shows a neighbouring frame in place of the exact one."""
+"""Minimum frame rate at which a draft may show a neighbouring frame instead of the exact one, since that goes unnoticed."""
 _OUTLINE_SIDE = 640
 _MIN_VISIBLE_CHANGE = 8
-"""Levels of 255 from which a changed pixel belongs to the outline."""
+"""Minimum change of a pixel, in levels of 255, for it to be included in the outline."""
 
 
 @dataclass(frozen=True)
@@ -95,7 +95,7 @@ class Preview:
 
 
 def preview_request(request: EditRequest, has_material: Sequence[bool] = ()) -> EditRequest:
-    """Return the same edit with settings that give the first frames soon. Sounds without a material are drawn."""
+    """Return the same edit with settings that minimise the time to the first frame. Sounds without a material are drawn."""
     recipes = []
     for recipe, is_painted in zip_longest(request.recipes, has_material):
         changes: dict[str, object] = {"region__detail": min(_MAX_DETAIL, recipe.region.detail)}
@@ -122,7 +122,7 @@ class FramePlayer:
 
     Args:
         open_pack: returns the models of an edit with a description, which are too large to be loaded twice.
-        on_timing: receives the wall seconds and the processor seconds that one effect takes in a frame of the usual size.
+        on_timing: receives the wall and processor seconds that one effect takes per frame at the default preview size.
         mattes: ``quick`` or ``fine``.
     """
 
@@ -147,12 +147,12 @@ class FramePlayer:
         return self._cache.covering_key(key) is not None
 
     def analyse(self, info: VideoInfo, key: FootageKey) -> Iterator[float]:
-        """Analyse a part of a video unless that was done, and yield the share that is done. Frames are drawn meanwhile."""
+        """Analyse a part of a video unless it is cached, and yield the fraction done. Previews can be drawn meanwhile."""
         with closing(analyse_part(info, key, self._models, self._cache.small_frames)) as steps:
             while not self.is_analysed(key):
                 self._priority.wait_for_drafts()
                 try:
-                    with self._analysing:  # all visitors together get one core for it
+                    with self._analysing:  # one core, shared by all visitors
                         share = next(steps)
                 except StopIteration as done:
                     with self._drawing:
@@ -168,7 +168,7 @@ class FramePlayer:
             return self._cache.footage(info, key)
 
     def cache_small_frames(self, info: VideoInfo, key: FootageKey) -> Iterator[float]:
-        """Decode a part whose analysis came from the store. Yield 1.0 after each frame, so that the caller can cancel."""
+        """Cache small frames of a part whose analysis was loaded from disk. Yield 1.0 per frame, so the caller can cancel."""
         if footage := self.footage(info, key):
             yield from (1.0 for _ in self._cache.small_frames.fill(info, footage.frames))
 
@@ -177,13 +177,13 @@ class FramePlayer:
     ) -> Iterator[tuple[int, bytes]]:
         """Yield each frame of a preview, as its number in the video and a JPEG. Stop iterating to cancel.
 
-        The first is frame ``form.at``. After the last frame of the part, the earlier ones follow. Where a mask must be tracked
-        through the whole part first, the frame that it is painted on is yielded at once, and again in its turn.
+        Playback starts at frame ``form.at`` and wraps around at the end of the part. If a mask must first be tracked through the
+        whole part, the frame that it is painted on is yielded at once, and again in sequence.
 
         Args:
             folder: caches the frames, so that each is drawn once.
-            side: most pixels of a side.
-            step: draw only every so many frames.
+            side: maximum length of the longer side, in pixels.
+            step: draw only every ``step``-th frame.
         """
         frames = self._frames(preview, folder, side, step)
         return (
@@ -208,11 +208,11 @@ class FramePlayer:
             if form.at in keyframes and not form.is_described and not any(preview.traces):
                 yield from self._draw_keyframe(form, preview_request(preview.request))
             write_whole(numbers_file, " ".join(map(str, planned().frames)))
-        numbers = [int(number) for number in numbers_file.read_text().split()]
-        start = numbers.index(form.at) if form.at in numbers else 0
-        for rows in (range(start, len(numbers), step), range(0, start, step)):
+        frame_numbers = [int(number) for number in numbers_file.read_text().split()]
+        start = frame_numbers.index(form.at) if form.at in frame_numbers else 0
+        for rows in (range(start, len(frame_numbers), step), range(0, start, step)):
             for done, row in enumerate(rows):
-                path = folder / f"{numbers[row]}.{suffix}"
+                path = folder / f"{frame_numbers[row]}.{suffix}"
                 if not path.is_file():
                     for number, jpeg in self._draw(
                         planned(), rows[done:], hurry_first=row == start
@@ -220,7 +220,7 @@ class FramePlayer:
                         _write_frame(jpeg, folder / f"{number}.{suffix}")
                         yield number, jpeg
                     break
-                yield numbers[row], path.read_bytes()
+                yield frame_numbers[row], path.read_bytes()
 
     def marks(self, preview: Preview, sound: int, *, with_handle: bool) -> Marks:
         """Return the onsets of one sound's effect, and its position in frame ``form.at``."""
@@ -265,7 +265,7 @@ class FramePlayer:
             edit = edit.cut([at - edit.frames[0]], neighbours=False)
             if has_mask or handle:
                 mask, kept = edit.passes[0].region.of_frame(0)
-                if handle:  # its glow and sparks would be specks all over the frame
+                if handle:  # use the box: glow and sparks would speckle the whole frame
                     mask = np.zeros_like(mask)
                     mask[within(np.clip(handle.box, 0, 1).tolist(), mask.shape)] = 1
                 return mask if kept is None else mask * (1 - kept)
@@ -275,7 +275,7 @@ class FramePlayer:
         return cv2.medianBlur(is_changed.view(np.uint8), 5)
 
     def parts(self, info: VideoInfo, key: FootageKey, at: int, frame: np.ndarray) -> np.ndarray:
-        """Return the index in ``PARTS`` of each pixel of frame ``at``, ``uint8 [H, W]``. Doubtful pixels get the last index."""
+        """Return the index in ``PARTS`` of each pixel of frame ``at``, ``uint8 [H, W]``. Uncertain pixels get the last index."""
         footage = self.footage(info, key)
         with self._drawing:
             slate = footage and next((s for s in footage.slates() if s.number == at), None)
@@ -288,7 +288,7 @@ class FramePlayer:
         return np.argmax([*shares, np.full_like(shares[0], 0.5)], 0).astype(np.uint8)
 
     def _draw_keyframe(self, form: EditForm, request: EditRequest) -> Iterator[tuple[int, bytes]]:
-        """Draw frame ``form.at`` by the mask that is painted on it, unless the masks have been tracked already."""
+        """Draw frame ``form.at`` with the mask that is painted on it, unless the masks have been tracked already."""
         with suppress(SoundiniError):  # planning the whole edit reports what is wrong
             with self._drawing:
                 if self._cache.has_masks(form, request):
@@ -310,7 +310,7 @@ class FramePlayer:
     def _draw(
         self, edit: FileEdit, rows: range, *, hurry_first: bool = False
     ) -> Iterator[tuple[int, bytes]]:
-        """Draw some frames, which are counted from the edit's first. With ``hurry_first``, the first waits for no others."""
+        """Draw frames, indexed from the edit's first. With ``hurry_first``, the first is drawn on its own, for low latency."""
         with closing(edit.cut(rows, neighbours=False).sources()) as sources:
             for group in filter(None, (rows[:1], rows[1:]) if hurry_first else (rows,)):
                 yield from self._draw_group(
@@ -324,19 +324,19 @@ class FramePlayer:
         group = edit.cut(rows, neighbours=has_material or rows.step == 1)
         numbers = group.frames
         for sound_pass in group.passes:
-            if sound_pass.cues.layouts:  # computed once, so it must not count as a frame's time
+            if sound_pass.cues.layouts:  # computed lazily: keep that out of the frame timing
                 _ = sound_pass.cues.layouts[0]
-        is_usual = edit.side == PREVIEW_SIDE and rows.step == 1 and not has_material
+        is_default_size = edit.side == PREVIEW_SIDE and rows.step == 1 and not has_material
         is_active = np.mean([x.cues.strength > 0 for x in group.passes], 0)
         active_share = np.mean([x.cues.strength > 0 for x in edit.passes])
-        if rows.step > 1:  # the scene is then parsed in every few drawn frames, and not in each
+        if rows.step > 1:  # parse the scene only in every few drawn frames
             first, *others = group.passes
             first = replace(first, sparse_mattes=FadedMattes(first.footage.mattes))
             group = replace(group, passes=(first, *others))
         spent = np.zeros(2)
         with closing(group.run(sources)) as events:
             while True:
-                with self._drawing:  # not while a visitor receives a frame, which may take long
+                with self._drawing:  # released while a frame is sent, which may take long
                     began = _clocks()
                     event = next(events, None)
                     spent += _clocks() - began
@@ -345,8 +345,8 @@ class FramePlayer:
                 if isinstance(event, FrameDone):
                     done = event.index + 1
                     is_timed = (
-                        is_usual and done % KEYFRAME_STEP == 0
-                    )  # so many share a parsed frame
+                        is_default_size and done % KEYFRAME_STEP == 0
+                    )  # that many frames share one parse
                     if self._on_timing and is_timed and (active := is_active[:done].sum()):
                         self._on_timing(
                             *(spent / active * active_share / len(edit.passes)).tolist()
@@ -357,7 +357,7 @@ class FramePlayer:
 def play_result(
     video: Path, first: int, wanted: slice, at: int, side: int, step: int
 ) -> Iterator[tuple[int, bytes]]:
-    """Yield frames of a finished edit like :meth:`FramePlayer.play`. It begins with frame ``first`` of its source."""
+    """Yield frames of a finished edit like :meth:`FramePlayer.play`. ``video`` begins at frame ``first`` of its source."""
     with Video(video, side=side) as reader:
         low, high, _ = wanted.indices(first + len(reader))
         rows = range(max(0, low - first), high - first)

@@ -29,14 +29,14 @@ from soundini.web.replies import problem_reply, request_translator
 _MIN_PASSWORD_CHARS = 8
 _MAX_LINE_CHARS = 4096
 COOKIE = "soundini_session"
-"""Start of the cookie's name. A cookie with only this name is accepted too, so that its sessions keep their files."""
+"""Prefix of the cookie's name. A cookie named by the bare prefix is accepted too, so that older sessions keep their files."""
 _COOKIE_SECONDS = 365 * 24 * 3600
 """Seconds for which a browser keeps the cookie, so that visitors find their jobs again."""
 SECRET = "secret"
 _SECRET_BYTES = 32
 _COOKIE_VALUE = re.compile(r"([0-9a-f]{32})\.([0-9a-f]{64})")
 _MAX_BUCKETS = 4096
-"""Token buckets that are kept. The fullest restrain nobody, and are dropped first."""
+"""Maximum number of token buckets. The fullest are evicted first, since they limit nobody."""
 _SAFE_METHODS = ("GET", "HEAD", "OPTIONS")
 _PASSWORD_GUESS_BURST = 10
 _COOKIE_FLAGS = "Path=/; HttpOnly; SameSite=Lax"
@@ -147,7 +147,7 @@ class Sessions:
         return None
 
     def admission(self, owner: str, credentials: Credentials) -> str:
-        """Return the cookie that stands for the password in one session. A new password makes it invalid."""
+        """Return the cookie value that proves that a session has authenticated. Changing the password invalidates it."""
         return self._signature(f"{owner} {credentials.text}")
 
     def _signature(self, text: str) -> str:
@@ -170,7 +170,7 @@ def _read_secret(path: Path) -> bytes:
 
 
 class TokenBuckets:
-    """A bucket of ``size`` tokens for each name, refilled by ``rate`` tokens a second. It is not thread-safe."""
+    """A rate limiter: a bucket of ``size`` tokens per name, refilled at ``rate`` tokens per second. It is not thread-safe."""
 
     def __init__(
         self, rate: float, size: float, clock: Callable[[], float] = time.monotonic
@@ -199,18 +199,18 @@ class TokenBuckets:
 
 
 class Guard:
-    """Lets requests through to an ASGI application, each with its session in ``scope["state"]["owner"]``.
+    """ASGI middleware that checks each request, and puts its session in ``scope["state"]["owner"]``.
 
-    - Without a password, the ``Host`` must be an address, a local name, or one that was allowed, against DNS rebinding: a
-      foreign name that was made to point at this machine is refused.
-    - A request that changes something must come from a page of this server, if the browser says where it comes from.
-    - If there is a password, nothing is shown without it, and guesses are slowed down. A cookie then stands for it: Safari
-      asks for videos without the password, and behind a proxy all visitors share one address, whose guesses are counted.
-    - The rate of an address is limited, and so is the size of a body, which is counted while it streams.
+    - Without a password, the ``Host`` must be an IP address, ``localhost`` or an allowed name. This prevents DNS rebinding, in
+      which a foreign name is made to point at this machine.
+    - A request that changes state must be same-origin, if the browser reports its origin.
+    - If there is a password, every request needs it, and wrong guesses are rate-limited. After a login, a cookie replaces it:
+      Safari requests videos without the password, and behind a proxy all visitors share one address and its guess limit.
+    - Requests are rate-limited per address. The size of a body is limited too, and checked while it streams.
 
     Args:
-        credentials: name and password to ask for; None lets everybody in.
-        hosts: names that the server is known by, in addition to its addresses.
+        credentials: the required name and password; None disables authentication.
+        hosts: allowed host names, in addition to IP addresses and ``localhost``.
     """
 
     def __init__(
@@ -293,7 +293,7 @@ class Guard:
         return None
 
     def _is_admitted(self, request: HTTPConnection) -> bool:
-        """Return whether the session of a request gave the password before."""
+        """Return whether the session of a request has already authenticated."""
         owner = self._sessions.owner(request.cookies)
         if owner is None or self._credentials is None:
             return False
@@ -311,24 +311,24 @@ class Guard:
 
     def _limit_body(self, scope: Scope, receive: Receive) -> Receive:
         """Return a ``receive`` that raises an error once the body is too large."""
-        most = self._limits.body_bytes
+        max_bytes = self._limits.body_bytes
         size = 0
 
         async def limited_receive() -> AsgiMessage:
             nonlocal size
             message = await receive()
             size += len(message.get("body", b""))
-            if size > most:
-                raise HTTPException(413, request_translator(scope).text(_too_large(most)))
+            if size > max_bytes:
+                raise HTTPException(413, request_translator(scope).text(_too_large(max_bytes)))
             return message
 
         return limited_receive
 
 
-def _too_large(most: int) -> Message:
+def _too_large(max_bytes: int) -> Message:
     return Message(
         "this is larger than {amount:g} MiB, the upload limit; make it smaller, or cut it shorter",
-        {"amount": most / MIB},
+        {"amount": max_bytes / MIB},
     )
 
 

@@ -1,6 +1,6 @@
-"""Run one job of the server, and add to its events what the page shows meanwhile.
+"""Run one job of the server, and add the previews that the page shows to its events.
 
-A job edits its whole range of frames, or an *excerpt* of one or eight frames, or cuts the result of an earlier job anew. It also
+A job edits its whole range of frames, or an *excerpt* of one or eight frames, or recuts the result of an earlier job. It also
 writes the same frames of the source, so that the page can compare both.
 """
 
@@ -36,9 +36,9 @@ from soundini.web.recut import preparing_recut, sound_presence
 
 _DRAWN_PREVIEW_SIDE = 480
 _DRAWN_PREVIEW_STEP = 6
-"""A job that only draws shows every so many frames."""
+"""Frames between two previews of a job that only draws effects."""
 _MAX_PREVIEW_TIME_SHARE = 0.08
-"""Share of a job's time that may go into compositing previews of its samples."""
+"""Maximum fraction of a job's time that is spent on compositing previews of its samples."""
 _WHOLE_FRAME = 0.0, 0.0, 1.0, 1.0
 
 
@@ -52,12 +52,12 @@ def run_job(
 ) -> Generator[JobEvent]:
     """Run or resume an edit. Stop iterating to stop it.
 
-    An excerpt takes seconds and starts again from its beginning. An edit of the whole part resumes where it stopped, and gives
-    the same bytes.
+    An excerpt takes only seconds, so it restarts from its beginning. A full edit resumes where it stopped, and gives the same
+    bytes as an uninterrupted run.
 
     Args:
         folder: the job's folder.
-        film: the file that ``form.film`` names, and the number in the video of its first frame.
+        film: the finished video that ``form.film`` names, and the source frame at which it begins.
 
     Yields:
         The events of :func:`soundini.editing.files.run_edit`, and the position of each window before its events. The source
@@ -108,7 +108,7 @@ def preparing_excerpt(
 
 
 def _with_source(edit: FileEdit, work: Generator[JobEvent], folder: Path) -> Generator[JobEvent]:
-    """Add the position of each preview to the events of an edit, and write its source before the last."""
+    """Add previews to the events of an edit, and write the source clip before the last event."""
     with closing(work):
         for event in _with_previews(edit, work):
             if isinstance(event, FileDone):
@@ -118,7 +118,7 @@ def _with_source(edit: FileEdit, work: Generator[JobEvent], folder: Path) -> Gen
 
 
 def _with_previews(edit: FileEdit, events: Iterator[JobEvent]) -> Iterator[JobEvent]:
-    """Composite the samples into their frame as often as that costs little, or else say in which box they lie.
+    """Composite the samples into their frame as often as the time budget allows, or else report the box that they cover.
 
     Finished frames that were sampled are passed on too, so that the page can play them before the job ends.
     """
@@ -144,7 +144,7 @@ def _with_previews(edit: FileEdit, events: Iterator[JobEvent]) -> Iterator[JobEv
 
 
 def _as_step(event: FrameDone, frames: Sequence[int]) -> Iterator[JobEvent]:
-    """Report the frames of an edit that only draws as its steps."""
+    """Report the progress of an edit without sampling as steps, one per frame."""
     done = event.index + 1
     if event.index % _DRAWN_PREVIEW_STEP == 0 or done == len(frames):
         yield PreviewPosition(frames[event.index], _WHOLE_FRAME)

@@ -1,7 +1,7 @@
 """The queue of all visitors' jobs. One thread runs them in turn, and keeps the models loaded.
 
-Each job has a folder, with a *ticket* that records its form and state. A *preview* here is a job of one or eight frames, which
-may overtake the others. The queue also deletes old jobs and uploads if the server was told to.
+Each job has a folder, with a *ticket* file that records its form and state. A *preview* here is a job of one or eight frames,
+which may jump the queue. The queue also deletes old jobs and uploads if the server has a retention time.
 """
 
 import logging
@@ -55,16 +55,16 @@ _JOB_FILES = (
     r"|(edit|source)(\.view)?\.mp4|edit\.(mov|webm)|edit(\.mov|\.webm)?\.recipe\.json"
 )
 MIN_TURN_SECONDS = 6.0
-"""Seconds that an edit runs before a preview may overtake it."""
+"""Minimum time that an edit runs before it is paused for a preview."""
 _TIDY_SECONDS = 3600.0
-"""Seconds between two searches for old files and jobs."""
+"""Interval between two clean-ups of old files and jobs."""
 _DAY_SECONDS = 86400.0
 _BIN_SECONDS = 7 * _DAY_SECONDS
 
 
 @dataclass(frozen=True)
 class Keep:
-    """Times for which files and jobs are kept. By default they are never deleted, because they are people's work.
+    """Retention times of files and jobs. By default they are never deleted, because they are people's work.
 
     Args:
         files: days since an upload or an overlay was last used. Files of a job are kept as long as the job.
@@ -79,7 +79,7 @@ FOR_EVER = Keep()
 
 
 class JobQueue:
-    """Runs jobs in the order in which they came, previews first.
+    """Runs jobs in order of submission, previews first.
 
     A running edit pauses for a preview, and continues after it. Jobs that an earlier server left unfinished wait until their
     owner resumes them.
@@ -88,7 +88,7 @@ class JobQueue:
     the same :class:`MissingError`.
 
     Args:
-        models: those of the server, by which stored jobs are migrated.
+        models: the server's model pack, needed to migrate stored jobs.
         load: loads the models in the queue's thread, before the first job or when :meth:`preload` is called.
         run: does the work of a job in that thread.
     """
@@ -115,11 +115,11 @@ class JobQueue:
             job.announce(None)
         self._thread = threading.Thread(target=self._work, name="soundini edits", daemon=True)
         self._thread.start()
-        self._cleaner = threading.Thread(target=self._keep_tidy, args=[keep], daemon=True)
+        self._cleaner = threading.Thread(target=self._tidy_periodically, args=[keep], daemon=True)
         self._cleaner.start()
 
     def close(self) -> None:
-        """Stop the running job within a step. It and the waiting ones can be resumed."""
+        """Stop the running job after its current step. It and the waiting jobs can be resumed."""
         with self._changed:
             self._closing = True
             for job in self._waiting:
@@ -139,7 +139,7 @@ class JobQueue:
         """Queue a new job, whose warnings begin with ``notes``, and return its id."""
         created = datetime.now(UTC).isoformat(timespec="milliseconds")
         with self._changed:
-            self._check_room(owner)
+            self._check_queue_limits(owner)
             name = secrets.token_hex(16)
             folder = owner_folder(self.folder, owner) / "jobs" / name
             folder.mkdir(parents=True)
@@ -174,13 +174,13 @@ class JobQueue:
         return self.find(owner, job_id).shown.form
 
     def news(self, owner: str, job_id: str, after: int) -> tuple[list[JobUpdate], bool]:
-        """Return the events after a number, and whether the job has ended, without waiting."""
+        """Return the events numbered above ``after``, and whether the job has ended, without blocking."""
         with self._changed:
             job = self.find(owner, job_id)
             return job.news(after), self._closing or job.ended
 
     def cancel(self, owner: str, job_id: str) -> None:
-        """Stop a job within a step, or remove it from the queue. It can be resumed."""
+        """Stop a job after its current step, or remove it from the queue. It can be resumed."""
         with self._changed:
             job = self.find(owner, job_id)
             if job in self._waiting:
@@ -197,19 +197,19 @@ class JobQueue:
                 raise ConfigError("this job is done; there is nothing left to do")
             if not job.ended:
                 raise ConfigError("this job waits or runs already")
-            self._check_room(job.owner)
+            self._check_queue_limits(job.owner)
             job.update(state="queued", error=NO_ERROR)
             self._enqueue(job)
 
     def rename(self, owner: str, job_id: str, label: str) -> None:
-        """Rename a job. The new name is also that of its downloads."""
+        """Rename a job, which also renames its downloads."""
         with self._changed:
             job = self.find(owner, job_id)
             job.update(label=clean_label(label))
             self._announce(job)
 
     def delete(self, owner: str, job_id: str) -> None:
-        """Delete a job and its files. A running job stops within a step first."""
+        """Delete a job and its files. A running job is stopped first."""
         with self._changed:
             self.cancel(owner, job_id)
             self._delete_when_stopped(self.find(owner, job_id))
@@ -224,7 +224,7 @@ class JobQueue:
             job.binned = time.time()
 
     def binned(self, owner: str) -> list[JobView[Message]]:
-        """Return the jobs in an owner's bin, the last to be put there first."""
+        """Return the jobs in an owner's bin, the most recently binned first."""
         with self._changed:
             jobs = [job for job in self._jobs.values() if job.is_in_bin_of(owner)]
             return [job.view(None) for job in sorted(jobs, key=lambda job: -(job.binned or 0))]
@@ -244,10 +244,10 @@ class JobQueue:
                 self._delete_when_stopped(job)
 
     def tidy(self, keep: Keep, now: float) -> None:
-        """Delete old files and jobs, and what has lain in the bin for a week.
+        """Delete expired files and jobs, and jobs that have been in the bin for a week.
 
         Args:
-            now: seconds since 1970.
+            now: the current Unix time.
         """
         with self._changed:
             for job in [
@@ -270,11 +270,11 @@ class JobQueue:
             for frames in id_folders(self.folder, "owners/*/plays/*"):
                 if last_used(frames) < before:
                     delete_own(frames, PREVIEW_FILES)
-            for overlay in self.folder.glob("owners/*/*/*.mp4"):  # those of jobs lie deeper
+            for overlay in self.folder.glob("owners/*/*/*.mp4"):  # jobs' videos are deeper
                 if last_used(overlay) < before:
                     delete_own(overlay, OVERLAY_FILE)
 
-    def _keep_tidy(self, keep: Keep) -> None:
+    def _tidy_periodically(self, keep: Keep) -> None:
         """Tidy now and every hour, until the server closes."""
         closing = False
         while not closing:
@@ -290,7 +290,7 @@ class JobQueue:
         with self._changed:
             return {name for job in self._jobs.values() for name in job.shown.form.files}
 
-    def _check_room(self, owner: str) -> None:
+    def _check_queue_limits(self, owner: str) -> None:
         busy = [job for job in self._jobs.values() if not job.ended]
         if sum(job.owner == owner for job in busy) >= self.limits.waiting:
             raise BusyError(
@@ -334,7 +334,7 @@ class JobQueue:
 
     def _delete_files(self, job: LiveJob) -> None:
         self._jobs.pop(job.shown.id, None)
-        for work in job.folder.glob(f"{WORK}*/"):  # with those that were set aside
+        for work in job.folder.glob(f"{WORK}*/"):  # including renamed old folders
             with suppress(SoundiniError, OSError):
                 delete_job(work)
         delete_own(job.folder, _JOB_FILES)
@@ -351,7 +351,7 @@ class JobQueue:
                 self._changed.wait_for(lambda: self._waiting or self._closing)
 
     def _run_next(self, *, only_preview: bool = False) -> bool:
-        """Run the first job that waits, and return whether there was one."""
+        """Run the first waiting job, and return whether there was one."""
         with self._changed:
             if not (self._preview_waits() if only_preview else self._waiting):
                 return False
@@ -369,9 +369,9 @@ class JobQueue:
         return bool(self._waiting) and self._waiting[0].is_preview
 
     def _pause_for_previews(self, job: LiveJob) -> bool:
-        """Run the previews that wait, and return whether there were any.
+        """Run the waiting previews, and return whether there were any.
 
-        The edit stays in memory meanwhile, because one that was stopped would draw its frames again.
+        The paused edit stays in memory, because restarting it would draw its frames again.
         """
         with self._changed:
             if job.must_stop or not self._preview_waits():

@@ -56,13 +56,13 @@ class Limits(Section):
     """Wrong passwords of one address in the long run, after a few at once."""
 
     def upload_bytes(self, kind: str) -> int:
-        """Return the largest upload of a kind (``video``, ``sound``, ``mask`` or ``recipe``) in bytes."""
+        """Return the maximum upload size for a kind (``video``, ``sound``, ``mask`` or ``recipe``), in bytes."""
         sizes = {"video": self.video_mib, "sound": self.sound_mib, "mask": self.picture_mib}
         return round(sizes.get(kind, self.recipe_mib) * MIB)
 
     @property
     def body_bytes(self) -> int:
-        """Size of the largest request in bytes: a file, and room for headers."""
+        """The maximum size of a request in bytes: the largest file, plus room for headers."""
         kinds = ("video", "sound", "mask", "recipe")
         return max(map(self.upload_bytes, kinds)) + MIB
 
@@ -86,4 +86,4 @@ OWN_MACHINE = Limits(
     requests_a_second=1000,
     burst=10_000,
 )
-"""Limits of a server without a password, which only its own machine can open. They are far above what a clip needs."""
+"""Limits of a server without a password, which is only reachable locally. They are far above what a clip needs."""

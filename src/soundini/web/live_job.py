@@ -1,6 +1,6 @@
 """One job of the server as it is held in memory: its state, its progress, and the numbered updates that clients stream.
 
-The job's *ticket* is the file ``ticket.json`` in its folder, from which the next server learns its form and state.
+The job's *ticket* is the file ``ticket.json`` in its folder, which persists its form and state across restarts.
 """
 
 import json
@@ -42,10 +42,10 @@ from soundini.web.views import ENDED, JobView, SavedMessage, Summary
 _LOG = logging.getLogger("soundini.web")
 TICKET = "ticket.json"
 BINNED = "binned"
-"""Empty file in the folder of a job that lies in the bin, since the time of that file."""
+"""Name of the empty file that marks a job as binned. Its modification time records when."""
 NO_ERROR = Message("")
 _MAX_EVENTS = 256
-"""Events that are kept for clients that missed them. Each contains the whole job, so older ones are not needed."""
+"""Number of events kept for clients that missed them. Each contains the whole job, so older events are not needed."""
 _SECONDS_BETWEEN_MASKS = 0.25
 _RUNNING_FIELDS = {"masks", "preview_frame", "preview_box", "phase", "frames_done"}
 """Fields that a job only has while it runs."""
@@ -54,11 +54,11 @@ _NOT_SAVED = {"id", "scope", "eta_seconds", "queue_place", "share", *_RUNNING_FI
 
 @dataclass(frozen=True)
 class PreviewPosition:
-    """Says where the previews of the following steps lie.
+    """An event that gives the position in the video of the previews that follow it.
 
     Args:
-        frame: number in the video of the frame that its previews show.
-        box: the edited box in this frame: left, top, width and height, as shares of the frame.
+        frame: number in the video of the frame that the previews show.
+        box: the edited box in this frame: left, top, width and height, as fractions of the frame.
     """
 
     frame: int
@@ -84,14 +84,14 @@ class LiveJob:
     """A job in the queue. Only code that holds the queue's lock may change it.
 
     Args:
-        shown: the job as its owner sees it, without its place in the queue and the time left. Its file is written when its
-            state changes, not at every step. ``queued`` and ``running`` become ``interrupted`` when the next server reads them.
-        must_stop: whether it should stop within a step.
-        is_deleted: whether it is deleted once it has stopped.
-        binned: when it was put in the bin, in seconds since 1970, or None.
+        shown: the job as its owner sees it, without its place in the queue and the time left. It is saved when its state
+            changes, not at every step. After a restart, ``queued`` and ``running`` become ``interrupted``.
+        must_stop: whether the job should stop after its current step.
+        is_deleted: whether the job is to be deleted once it has stopped.
+        binned: Unix time at which the job was put in the bin, or None.
         preview: the middle frame of the current window, or the frame drawn last, ``uint8 [H, W, 3]``.
         finished_frames: the sampled frames that can be played while the job still runs.
-        summary: the figures of the edit, once it is finished.
+        summary: the statistics of the edit, once it is finished.
         is_uninterrupted: whether it has run from its first step without a pause.
     """
 
@@ -183,21 +183,21 @@ class LiveJob:
 
     @property
     def ended(self) -> bool:
-        """Whether it neither waits nor runs."""
+        """Whether the job is neither waiting nor running."""
         return self.shown.state in ENDED
 
     @property
     def is_preview(self) -> bool:
-        """Whether it edits a few frames only."""
+        """Whether the job edits only a few frames."""
         return self.shown.form.scope != "all"
 
     def announce(self, place: int | None) -> None:
-        """Add an event that contains the job as it is now."""
+        """Append an event with a snapshot of the job. ``place`` is its position in the queue."""
         self._last_event += 1
         self._events.append((self._last_event, self.view(place)))
 
     def news(self, after: int) -> list[JobUpdate]:
-        """Return the events after a number, or all if the number is from an earlier run of the server."""
+        """Return the events numbered above ``after``, or all events if that number is from an earlier run of the server."""
         known = after if after <= self._last_event else 0
         return [event for event in self._events if event[0] > known]
 
@@ -229,7 +229,7 @@ class LiveJob:
 
 
 def job_of(owner: str, folder: Path, record: Mapping[str, Any]) -> LiveJob:
-    """Return the job that a record describes. Missing fields are those of a new job."""
+    """Build a job from a stored record. Missing fields get the defaults of a new job."""
     form = EditForm.model_validate(record["form"])
     new = {"state": "queued", "step": 0, "steps": 0, "losses": {}, "error": "", "summary": None}
     unsaved = dict.fromkeys(_NOT_SAVED) | {"id": folder.name, "scope": form.scope}

@@ -26,10 +26,10 @@ if TYPE_CHECKING:
     from soundini.sampling.textures.sampler import TextureSampler
 
 MATERIAL = "material.npy"
-"""File in a job's folder with the latents of textures, of which the first is painted. It has none if an effect is drawn."""
+"""File in a job's folder with texture latents, of which the first is painted. It is empty if an effect is drawn instead."""
 
 Materials = Sequence[Path | None]
-"""The material of each sound of an edit, if it has one."""
+"""The material file of each sound of an edit, or None."""
 
 
 @dataclass(frozen=True)
@@ -56,7 +56,7 @@ def _no_material() -> ConfigError:
 
 
 def with_materials(edit: FileEdit, materials: Materials) -> FileEdit:
-    """Return the same edit, in which sounds paint the materials that they have."""
+    """Return a copy of an edit that paints the stored materials instead of sampling them."""
     passes = list(edit.passes)
     for number, path in enumerate(materials):
         sound_pass = passes[number]
@@ -80,7 +80,7 @@ def find_material(
     """Return the file of the material that the form of one sound names, or None.
 
     Raises:
-        SoundiniError: the material is gone, or it ``is_required`` and a description has none.
+        SoundiniError: the material's file is gone, or ``is_required`` is set and the description has no material yet.
     """
     if form.description is None or not (form.material or is_required):
         return None

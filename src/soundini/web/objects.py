@@ -1,7 +1,7 @@
 """Track the objects that visitors click, and expose the mattes that are ready, so that previews need not wait for the rest.
 
 *Marks* are the clicks and boxes that select an object, written as for ``--object``. A *trace* holds the mattes of one object in a
-range of frames. SAM tracks the object if it is installed, and its colours do otherwise.
+range of frames. Tracking uses SAM if it is installed, and falls back to the object's colours.
 """
 
 import threading
@@ -38,20 +38,20 @@ from soundini.web.lru_cache import LruCache
 from soundini.web.views import Following
 
 _CACHE_SIZE = 16
-"""Objects, and clicks on them, that are kept in memory."""
+"""Number of traces, and of segmented clicks, that are cached."""
 
 
 @dataclass(eq=False)
 class Trace:
-    """The mattes of an object, as far as it has been tracked. Frames have their numbers in the video.
+    """The mattes of an object in the frames tracked so far, keyed by their numbers in the video.
 
     Args:
         size: height and width of its mattes.
-        is_exact: whether SAM tracks it.
-        boxes: around the object, or None where it is not seen.
-        logits: a function that loads the logits, for each frame in which it is seen.
+        is_exact: whether SAM tracks the object.
+        boxes: the bounding box in each frame, or None where the object is not visible.
+        logits: for each frame in which the object is visible, a function that loads the logits.
         folders: where the logits are stored.
-        jumps: the stretches in which it may have changed to a look-alike.
+        jumps: the frame ranges in which the tracker may have jumped to a similar object.
     """
 
     info: VideoInfo
@@ -96,7 +96,7 @@ class Trace:
         return masks, boxes
 
     def progress(self, share: float) -> Following:
-        """Report in which frames the object was looked for, and in which it is lost."""
+        """Report which frames have been tracked, and in which the object is lost. ``share`` is the fraction done."""
         _, first, stop = self.key
         boxes = {n: box for n, box in dict(self.boxes).items() if first <= n < (stop or n + 1)}
         shortest = SHORTEST_LOSS * self.info.frame_rate
@@ -115,7 +115,7 @@ def _runs(frames: Sequence[int]) -> tuple[tuple[int, int], ...]:
 
 @dataclass(frozen=True)
 class _Mattes:
-    """The masks of a region, each read when it is drawn. Their edges are not fitted to the frames."""
+    """A lazy sequence of a region's masks. Their edges are not refined against the frames."""
 
     trace: Trace
     frames: range
@@ -134,10 +134,10 @@ class _Mattes:
 
 
 class Objects:
-    """The objects that were clicked last. Any thread may use them.
+    """A thread-safe cache of the most recently clicked objects.
 
     Args:
-        side: most pixels of a side of their mattes.
+        side: maximum length of the longer side of their mattes, in pixels.
     """
 
     def __init__(self, side: int, models: str, device: str = "auto") -> None:
@@ -150,13 +150,13 @@ class Objects:
         self._traces = LruCache[Trace](_CACHE_SIZE)
 
     def trace(self, info: VideoInfo, key: FootageKey, marks: str) -> Trace:
-        """Return the trace of an object. A new one has mattes at least in the frames of its marks."""
+        """Return the trace of an object. A new trace starts with the mattes of its marked frames."""
         is_exact = load_network() is not None
 
         def begin() -> Trace:
             size = size_within((info.height, info.width), self._side)
             trace = Trace(info, key, marks, size, is_exact)
-            # Traces of other ranges serve until this one is tracked.
+            # Reuse the traces of other frame ranges until this range is tracked.
             for other in self._traces.items.values():
                 if (other.key[0], other.marks, other.is_exact) == (key[0], marks, is_exact):
                     trace.boxes |= other.boxes
@@ -179,7 +179,7 @@ class Objects:
         return trace is not None and trace.is_done and not trace.is_gone()
 
     def mark_for(self, info: VideoInfo, marks: str) -> str | None:
-        """Return the mark that the last of some marks means, see :func:`soundini.web.clicks.mark_for`."""
+        """Convert the last click in ``marks`` to a mark that selects its object, see :func:`soundini.web.clicks.mark_for`."""
         size = info.height, info.width
 
         def segment(text: str) -> tuple[np.ndarray, np.ndarray]:
@@ -214,7 +214,7 @@ class Objects:
         return self._picks.get_or_make((info.path, frame, prompts, network is None), pick)
 
     def follow(self, trace: Trace, footage: Footage) -> Iterator[Following]:
-        """Track an object through its range of frames, unless that was done. Stop iterating to cancel; what is done is kept."""
+        """Track an object through its range of frames, unless it is done. Stop iterating to cancel; finished frames are kept."""
         info = trace.info
         shots: dict[range, Followed] = {}
         added: set[int] = set()
@@ -238,7 +238,7 @@ class Objects:
         steps = following_marks(trace.marks, reader, size, self._device, [], on_shot)
         with closing(steps):
             while not trace.is_done:
-                with self._following:  # all visitors together track one object at a time
+                with self._following:  # one tracking step at a time, across all visitors
                     step = next(steps, None)
                 if add_stored() and step is not None and step.total:
                     yield trace.progress(min(0.99, step.frames / step.total))

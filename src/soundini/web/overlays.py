@@ -1,6 +1,6 @@
 """Draw overlays: small videos that show the mask of an edit on its frames, before the edit is made.
 
-Programs ask for them through ``/api/v1/overlays``, and may look at the finished frames meanwhile.
+API clients request them through ``/api/v1/overlays``, and can fetch finished frames while the rest is drawn.
 """
 
 import hashlib
@@ -28,13 +28,13 @@ from soundini.web.form import refuse_incomplete
 from soundini.web.resolved_form import ResolvedForm
 from soundini.web.uploads import ID, OVERLAY_FILE, owner_folder
 from soundini.web.views import OverlayProgress
-from soundini.web.ways import as_sketch
+from soundini.web.ways import as_preview
 
 _LONGEST_SIDE = 960
 _MAX_OVERLAYS = 12
-"""Overlays that are kept for a visitor."""
+"""Maximum number of overlays kept per visitor."""
 _MAX_JPEGS = 2000
-"""Frames that can be fetched one by one while the rest is drawn."""
+"""Maximum number of frames that can be fetched individually while the overlay is drawn."""
 _MASK_FIELDS = {
     *("video", "masks", "box", "ellipse", "whole_frame", "region", "object", "track"),
     *("add", "keep", "dilate", "feather", "start", "end"),
@@ -48,7 +48,7 @@ class OverlayState:
 
     Args:
         folder: holds the finished frames as JPEG.
-        frames: how many it will have, or 0 if no overlay is being drawn.
+        frames: the total number of frames, or 0 if no overlay is being drawn.
         first: number in the video of its first frame.
     """
 
@@ -99,7 +99,7 @@ class Overlays:
         """Return the overlay of a form, which needs no sound. The same mask gives the same file."""
         plain = {"sound": SELF, "scope": "all", "layer": None}
         refuse_incomplete(edit.form.as_drawn(**plain))
-        edit = edit.with_form(as_sketch(edit.with_end().form.as_drawn(**plain), self._models))
+        edit = edit.with_form(as_preview(edit.with_end().form.as_drawn(**plain), self._models))
         edit.check_masks()
         mask = (
             edit.form.model_dump_json(include=_MASK_FIELDS) + edit.recipe.region.model_dump_json()

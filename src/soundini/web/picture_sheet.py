@@ -1,4 +1,4 @@
-"""Describe the sprite sheet from which the page's picker shows a sample of each sound's picture, such as a sea or a meadow.
+"""Layout of the sprite sheet with a thumbnail of each subject that a sound can show, such as a sea, for the page's picker.
 
 ``bench/picture_sheet.py`` writes the sheet.
 """
@@ -10,11 +10,11 @@ from soundini.sound.hearing.pictures import table_pictures
 
 SHEET = Path(__file__).with_name("page") / "assets" / "pictures.webp"
 SIDE = 96
-"""Pixels of a sample's side."""
+"""Side length of a thumbnail, in pixels."""
 COLUMNS = 12
-"""Samples in a row. They are in the order of the table of sounds."""
+"""Thumbnails per row. They are in the order of the table of sound classes."""
 
 
 def fingerprint() -> str:
-    """Hash the pictures and their order. The sheet carries this hash, so that a test notices when it is out of date."""
+    """Hash the subjects and their order. The sheet stores this hash, so that a test notices when it is out of date."""
     return hashlib.sha256("\n".join(each.phrase for each in table_pictures()).encode()).hexdigest()

@@ -1,4 +1,4 @@
-"""Get the ``Footage`` for the live preview with little waiting. That record is the scene analysis of a range of frames.
+"""Provide the live preview's ``Footage``, the scene analysis of a range of frames, with low latency.
 
 A long range is analysed step by step, while the visitor watches a *draft*, which treats the video as one still frame. A shorter
 range is cut out of a longer one that was analysed already.
@@ -30,25 +30,25 @@ from soundini.scene.tracking import FLOW_SIDE
 from soundini.web.small_frames import SmallFrames
 from soundini.web.views import VideoFacts
 
-_SECONDS_A_FRAME = 0.010
-_SECONDS_A_MEGAPIXEL = 0.008
-"""Processor time of the analysis: for each frame, and in addition for its pixels."""
+_SECONDS_PER_FRAME = 0.010
+_SECONDS_PER_MEGAPIXEL = 0.008
+"""Processor time of the analysis per megapixel, in addition to the fixed time per frame."""
 _MAX_WAIT_SECONDS = 2.0
 """If the analysis takes longer, the visitor gets a draft first."""
 _DECODING_SHARE = 0.85
-"""Share of the analysis that goes into decoding. The rest goes into placing effects in the shots."""
+"""Fraction of the analysis time that is spent on decoding. The rest is spent on placing effects in the shots."""
 _FRAMES_BETWEEN_REPORTS = 5
 
 
 def is_slow_to_analyse(facts: VideoFacts, frames: int) -> bool:
-    frame_seconds = _SECONDS_A_FRAME + _SECONDS_A_MEGAPIXEL * facts.width * facts.height / 1e6
+    frame_seconds = _SECONDS_PER_FRAME + _SECONDS_PER_MEGAPIXEL * facts.width * facts.height / 1e6
     return frames * frame_seconds > _MAX_WAIT_SECONDS and not facts.is_photograph
 
 
 def analyse_part(
     info: VideoInfo, key: FootageKey, models: str, small_frames: SmallFrames
 ) -> Generator[float, None, Footage]:
-    """Analyse a range of frames as an edit does, place all effects in it, and yield the share that is done."""
+    """Analyse a range of frames as an edit does, precompute the placement of all effects, and yield the fraction done."""
     _, first, stop = key
     ends = [end for end in (stop, info.frame_count) if end is not None]
     total = max(1, min(ends, default=first) - first)
@@ -67,7 +67,7 @@ def analyse_part(
 
 
 def still_footage(reader: Video, key: FootageKey, mattes: MatteSource) -> Footage:
-    """Analyse a range of frames as if all of them were its middle one."""
+    """Analyse a range of frames as a still video of its middle frame."""
     _, first, stop = key
     times = list(islice(reader.times(), first, stop))
     with Video(reader.info.path, side=FLOW_SIDE) as small:
@@ -82,7 +82,7 @@ def still_footage(reader: Video, key: FootageKey, mattes: MatteSource) -> Footag
 def cut_footage(
     whole: Footage, frames: range, info: VideoInfo, small_frames: SmallFrames
 ) -> Footage:
-    """Return the analysis of some of the frames.
+    """Cut the analysis of a shorter range of frames out of ``whole``.
 
     Each shot gets the thumbnails that analysing only these frames would give it, so that effects choose the same places.
     """

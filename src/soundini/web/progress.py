@@ -1,7 +1,7 @@
-"""Turn the events of a running job into its progress bar: the name of its phase, the share that is done, and the time left.
+"""Turn the events of a running job into its progress bar: the name of its phase, the fraction done, and the time left.
 
-Before its first step, an edit goes through its frames several times, to track objects and to make masks. Each time is a *round*.
-Their number is unknown beforehand, so each round takes a share of the room that is left for preparation.
+Before sampling, an edit makes several passes (*rounds*) over its frames, to track objects and to make masks. Their number is
+unknown beforehand, so each round fills a fixed fraction of the part of the bar that remains for preparation.
 """
 
 import time
@@ -11,15 +11,15 @@ from soundini.events import EditDone, FileDone, MaskMade, MasksReady, StepDone
 from soundini.web.views import Phase
 
 _PREPARATION_SHARE = 0.35
-"""Highest share that is shown before the first step."""
+"""Maximum progress that is shown before the first step."""
 _MAX_SHARE = 0.99
 """The bar is never full while a job runs."""
 _TRACKING_ROUND_SHARE = 0.7
 _OTHER_ROUND_SHARE = 0.15
 _MAX_LOADING_SHARE = 0.1
-_LOADING_SECONDS_A_PERCENT = 6
+_LOADING_SECONDS_PER_PERCENT = 6
 _MIN_TRUSTED_SHARE = 0.1
-"""Share of a round from which its speed is trusted."""
+"""Minimum progress of a tracking round before its speed is extrapolated."""
 
 
 @dataclass
@@ -28,7 +28,7 @@ class Progress:
 
     Args:
         estimated_seconds: the time that was estimated for the whole job, or 0.
-        copying_share: the share of the work that follows the last step, because unedited frames are still to be written.
+        copying_share: the fraction of the work that comes after the last step: writing the unedited frames.
     """
 
     phase: Phase = "loading"
@@ -41,7 +41,7 @@ class Progress:
     _round_frames: int = 0
     _round_done: float = 0.0
     _steps: list[tuple[float, float]] = field(default_factory=list)
-    """The time and the finished share of the sampling, for the first step and for the latest."""
+    """``(time, fraction of the sampling done)`` at the first step and at the latest."""
 
     def update(self, event: object) -> None:
         match event:
@@ -88,9 +88,9 @@ class Progress:
         return max(planned, tracking + estimate * (1 - _PREPARATION_SHARE))
 
     def share_by_clock(self) -> float:
-        """Return a share that grows with time, because loading the models and writing the file report no progress."""
+        """Return a progress that grows with elapsed time, because loading the models and writing the file report none."""
         if self.phase == "writing" and self.estimated_seconds:
             writing = (time.monotonic() - self._round_started) / self.estimated_seconds
             return min(_MAX_SHARE, self.share + writing)
-        percent = (time.monotonic() - self._started) // _LOADING_SECONDS_A_PERCENT
+        percent = (time.monotonic() - self._started) // _LOADING_SECONDS_PER_PERCENT
         return min(_MAX_LOADING_SHARE, percent / 100)

@@ -1,4 +1,4 @@
-"""Turn a recipe back into a form. The recipe may come from this server, another server or the command line.
+"""Turn a recipe (an edit's saved settings) back into a form. It may come from any server or from the command line.
 
 A recipe names its inputs by path and hash. They are looked up by hash among the visitor's uploads. Whatever is missing, or does
 not fit into a form, is listed in ``left_out``.
@@ -45,17 +45,17 @@ from soundini.web.views import FileKind, Restored
 NAMES = "names"
 """Key under which an exported recipe holds the visitor's names for its files."""
 _MAX_DILATION = 512.0
-"""Pixels that the form's field ``dilate`` can hold."""
+"""Maximum absolute value of the form's field ``dilate``, in pixels."""
 _SHAPES: tuple[ShapeKind, ...] = ("box", "ellipse", "polygon")
 _FURTHER_SOUND_SETTINGS = {
     name: FIELD_SETTINGS[name] for name in FurtherSound.model_fields.keys() & FIELD_SETTINGS
 }
-"""The fields of a further sound that stand for a setting of its recipe."""
+"""The recipe setting for each field of an additional sound."""
 _EFFECT_SETTINGS = "effect.settings"
 
 
 class RecipeImport:
-    """Reads the recipe at ``path`` for one visitor. The masks and synthetic sounds that it carries are added to their uploads."""
+    """Imports the recipe at ``path`` for one visitor. Its embedded masks and synthetic sounds are added to their uploads."""
 
     def __init__(self, path: Path, uploads: Uploads, owner: str) -> None:
         self._path = path
@@ -104,7 +104,7 @@ class RecipeImport:
         )
 
     def _file_id(self, kind: FileKind, name: object) -> str:
-        """Return the id of the upload that the recipe means by a name, or an empty text."""
+        """Return the id of the upload that matches a file name in the recipe, or an empty string."""
         if kind == "sound" and name == SELF:
             return SELF
         sha256 = self._hashes.get(str(name), "")
@@ -112,13 +112,13 @@ class RecipeImport:
             return self._uploads.keep(self._owner, kind, self._carried_masks[sha256], "mask.png")
         file_id = self._uploads.by_hash(self._owner, sha256, kind) or ""
         if kind == "sound" and not file_id:
-            with suppress(KeyError, TypeError, ValueError, ConfigError):  # then it is asked for
+            with suppress(KeyError, TypeError, ValueError, ConfigError):  # left as missing
                 synthesis = Synthesis.model_validate(read_json(self._path)[SYNTHESES][sha256])
                 return add_synthetic_sound(self._uploads, self._owner, synthesis).id
         return file_id
 
     def _label(self, kind: str) -> str:
-        """Return the name by which the recipe's author knew its ``video`` or ``sound``, or an empty text."""
+        """Return the original file name of the recipe's ``video`` or ``sound``, or an empty string."""
         names = read_json(self._path).get(NAMES)
         label = names.get(kind) if isinstance(names, dict) else None
         file_name = PurePath(str(self._request.get(kind, ""))).name
@@ -133,9 +133,9 @@ class RecipeImport:
         return {"frame": frame or 0, "file": file_id} if file_id else None
 
     def _region_fields(self, video: str) -> tuple[dict[str, Any], bool]:
-        """Return the fields that say where to edit, and whether they hold all of the recipe's mask.
+        """Return the form fields that say where to edit, and whether they capture the recipe's mask completely.
 
-        A shape that a form cannot hold becomes a painted mask, if the visitor has the ``video``.
+        A shape that a form cannot express becomes a painted mask, if the visitor has the ``video``.
         """
         mask = self._request.get("mask", {})
         for name in ("whole_frame", "region", "object"):
@@ -145,7 +145,7 @@ class RecipeImport:
         for kind in _SHAPES:
             if mask.get(kind) is None:
                 continue
-            if (shares := _shape_in_shares(kind, mask[kind], size)) is not None:
+            if (shares := _shape_in_fractions(kind, mask[kind], size)) is not None:
                 return {kind: shares}, True
             if size is None:
                 return {}, False
@@ -169,7 +169,7 @@ class RecipeImport:
         return {name: list(filter(None, items)) for name, items in fields.items()}, is_complete
 
     def _further_sound(self, added: AddedSound, first_recipe: Recipe) -> dict[str, Any]:
-        """Return the fields of a further sound, or none if a form cannot hold them or a file is missing."""
+        """Return the fields of an additional sound, or an empty dict if a form cannot express it or a file is missing."""
         settings = differing(added.recipe, recipe_of_next_sound(first_recipe))
         values = {name: settings.pop(x, None) for name, x in _FURTHER_SOUND_SETTINGS.items()}
         settings.pop("region.spread", None)  # follows from the region
@@ -197,7 +197,7 @@ def _recipe_fields(
     """Adapt the first sound's recipe to the server's models and prior.
 
     Returns:
-        The adapted recipe, the fields of a form that ask for it, and the names of the settings that are lost.
+        The adapted recipe, the form fields that reproduce it, and the names of the settings that are lost.
     """
     recipe = with_open_encoder(request["recipe"])
     default = SMALL_PACK if recipe.samples_frames and models in WITHOUT_FRAMES else models
@@ -257,22 +257,22 @@ def output_hash(recipe_path: Path) -> str:
     return ""
 
 
-def _shape_in_shares(
+def _shape_in_fractions(
     kind: ShapeKind, text: str, size: tuple[int, int] | None
 ) -> list[float] | None:
-    """Return a box or an ellipse in shares of a frame of some height and width, or None if a form cannot hold it."""
+    """Convert a box or an ellipse to fractions of a frame of ``size`` (height, width). Return None if a form cannot hold it."""
     try:
-        numbers = [float(part) for part in text.split(",")]
+        values = [float(part) for part in text.split(",")]
     except ValueError:
         return None
-    if kind == "polygon" or len(numbers) != 4:
+    if kind == "polygon" or len(values) != 4:
         return None
-    is_in_pixels = max(map(abs, numbers)) > 1 or "." not in text
+    is_in_pixels = max(map(abs, values)) > 1 or "." not in text
     if is_in_pixels:
         if size is None:
             return None
-        pairs, frame = np.reshape(numbers, (2, 2)), size[::-1]
+        pairs, frame = np.reshape(values, (2, 2)), size[::-1]
         if kind == "box":  # crop it to the frame
             pairs = np.diff(pairs.cumsum(0).clip(0, frame), axis=0, prepend=0)
-        numbers = (pairs / frame).ravel().tolist()
-    return numbers if max(map(abs, numbers)) <= 1 else None
+        values = (pairs / frame).ravel().tolist()
+    return values if max(map(abs, values)) <= 1 else None

@@ -22,7 +22,7 @@ from soundini.media.video import Video
 from soundini.models.config import EMBEDDED
 from soundini.sampling.windows.store import WindowStore
 from soundini.sound.track.timeline import presence
-from soundini.web.form import changed_by_sound
+from soundini.web.form import update_sounds
 
 
 def sound_presence(edit: FileEdit) -> np.ndarray:
@@ -32,7 +32,7 @@ def sound_presence(edit: FileEdit) -> np.ndarray:
 
 @dataclass(frozen=True, eq=False, kw_only=True)
 class Recut(FileEdit):
-    """An edit that copies ``rows`` from the finished video ``film`` wherever a sound acts, and makes the soundtrack anew."""
+    """An edit that copies the frames ``rows`` of the finished video ``film`` while a sound is active, and remixes the audio."""
 
     film: Path
     rows: range
@@ -60,7 +60,7 @@ def preparing_recut(
     drawn = Recipe(method="drawn").replace(effect__name=next(iter(all_effects())))
     recipes = [drawn.model_copy(update={"sound": recipe.sound}) for recipe in request.recipes]
     # Only the sounds matter, so the cheapest edit with the same sounds is planned.
-    plain = changed_by_sound(request, [{"mask": MaskRequest(whole_frame=True)}] * len(recipes))
+    plain = update_sounds(request, [{"mask": MaskRequest(whole_frame=True)}] * len(recipes))
     plain = plain.model_copy(update={"models": EMBEDDED, "prior": ""}).with_recipes(recipes)
     edit = yield from preparing_edit(plain, models.open(plain))
     rows = range(edit.frames[0] - first, edit.frames[-1] + 1 - first)

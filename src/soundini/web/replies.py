@@ -1,6 +1,6 @@
 """Build the responses of the routes: errors, videos, images, downloads and streams.
 
-``Owner`` and ``Language`` are the parameters by which a route gets the session and the translator of its request.
+``Owner`` and ``Language`` are the FastAPI dependencies that give a route the session and the translator of its request.
 """
 
 import io
@@ -29,12 +29,12 @@ from soundini.web.translation import Translator, translator_for
 LANGUAGES = ("en", "ko")
 """The first is the default."""
 UNBUFFERED = {"cache-control": "no-store", "x-accel-buffering": "no"}
-"""Headers of streams: nginx would otherwise hold them back."""
+"""Headers that stop nginx from buffering a stream."""
 _SANDBOX = {
     "content-security-policy": "default-src 'none'; media-src 'self'; sandbox allow-same-origin",
     "cache-control": "private, no-cache",
 }
-"""Uploads are never run as a page. A video in its own tab can load itself only with ``allow-same-origin``."""
+"""Headers that stop an upload from running as a page. A video opened in its own tab needs ``allow-same-origin`` to load."""
 _LONGEST_NAME = 80
 _MEDIA_TYPES = {
     b"\x89PNG": "image/png",
@@ -51,7 +51,7 @@ def choose_language(asked: str | None, accepted: str) -> str:
     """Choose the language of a page.
 
     Args:
-        asked: the language in the address (``?lang=ko``), or None.
+        asked: the language in the URL (``?lang=ko``), or None.
         accepted: the header ``Accept-Language``, such as ``ko-KR,ko;q=0.9,en;q=0.8``.
     """
     if asked in LANGUAGES:
@@ -90,7 +90,7 @@ def problem_reply(
 
 
 def problem_line(scope: Scope, error: SoundiniError) -> bytes:
-    """Return an error as a line of JSON, for a stream whose status was sent."""
+    """Return an error as a line of JSON, for a stream whose HTTP status has already been sent."""
     return bytes(problem_reply(scope, error.message, 400, field_of(error)).body) + b"\n"
 
 
@@ -115,7 +115,7 @@ def file_reply(path: Path, name: str = "", disposition: str = "inline") -> FileR
 
 
 def video_download_reply(path: Path, box: bytes, name: str) -> StreamingResponse:
-    """Answer with an MP4 to save, to which one more box is appended."""
+    """Answer with an MP4 download, with the MP4 box ``box`` appended."""
 
     def blocks() -> Iterator[bytes]:
         with path.open("rb") as file:
@@ -165,7 +165,7 @@ def upload_reply(path: Path) -> FileResponse:
 
 
 class _BreakingStream(StreamingResponse):
-    """Breaks its connection at an error of the edit, and does not log that error as a defect."""
+    """Drops its connection on a :class:`SoundiniError`, instead of logging that error as a defect."""
 
     async def stream_response(self, send: Send) -> None:
         with suppress(SoundiniError):
@@ -181,9 +181,9 @@ async def streamed_reply[Item](
     """Stream the items of a generator, which runs in worker threads and is closed with the connection.
 
     Args:
-        encode_problem: gives the end of a stream that fails after its status was sent. Without it, the connection breaks.
+        encode_problem: encodes an error that occurs after the status was sent. Without it, the connection is dropped.
     """
-    first = await run_in_threadpool(next, items, None)  # so that errors have a status
+    first = await run_in_threadpool(next, items, None)  # an early error still gets an HTTP status
 
     async def stream() -> AsyncIterator[bytes]:
         item = first
@@ -196,7 +196,7 @@ async def streamed_reply[Item](
                 raise
             yield encode_problem(error)
         finally:
-            # A server that is stopped does not wait for the thread.
+            # On shutdown, the worker thread may still be running the generator.
             if getgeneratorstate(items) != GEN_RUNNING:
                 items.close()
 

@@ -1,7 +1,7 @@
 """Look up what a form refers to: the visitor's files, the part of the video, and the recipe of each sound.
 
-The *part* is the range of frames that is edited. The service resolves a form once for each HTTP request, and every value is
-computed when it is first needed. Errors name the field of the form that caused them.
+The *part* is the range of frames that is edited. The service resolves a form once per HTTP request, and all values are computed
+lazily. Errors name the field of the form that caused them.
 """
 
 from collections.abc import Sequence
@@ -45,7 +45,7 @@ class ResolvedForm:
         return self.with_form(self.form.model_copy(update=fields))
 
     def with_end(self) -> ResolvedForm:
-        """Let the video of a photograph end with its sounds, unless the form says when."""
+        """Set the end of a photograph's video to the end of its sounds, unless the form has an ``end``."""
         if self.form.end is not None or not self.facts.is_photograph:
             return self
         with hiding_paths(self.labels):
@@ -75,7 +75,7 @@ class ResolvedForm:
 
     @cached_property
     def span(self) -> tuple[float, float]:
-        """The seconds at which the part begins and ends, to within a frame."""
+        """The start and the end of the part in seconds, accurate to one frame."""
         form = self.form
         is_in_frames = any(bound and bound.isdigit() for bound in (form.start, form.end))
         with blaming("video"):
@@ -90,12 +90,12 @@ class ResolvedForm:
 
     @property
     def edited_frame_count(self) -> int:
-        """The number of frames in which a sound acts. The others are only copied."""
+        """The number of frames in which a sound is active. The others are only copied."""
         return max(1, round(seconds_with_sound(self.recipes, self.span) * self.facts.frame_rate))
 
     @cached_property
     def part(self) -> tuple[VideoInfo, FootageKey]:
-        """The video, and the key under which the analysis of the part is cached."""
+        """The video's properties, and the cache key of the part's scene analysis."""
         bare = EditForm(video=self.form.video, start=self.form.start, end=self.form.end)
         request = self.with_form(bare).request_without_masks()
         with open_source(request) as reader:
@@ -131,10 +131,10 @@ class ResolvedForm:
 
 
 def seconds_with_sound(recipes: Sequence[Recipe], span: tuple[float, float]) -> float:
-    """Return for how many seconds of a span at least one of the sounds acts."""
-    bars = (bar for recipe in recipes for bar in parse_during(recipe.sound.during) or (span,))
+    """Return the number of seconds within a span in which at least one sound is active."""
+    spans = (x for recipe in recipes for x in parse_during(recipe.sound.during) or (span,))
     total, reached = 0.0, span[0]
-    for begin, end in sorted(bars):
+    for begin, end in sorted(spans):
         total += max(0.0, min(end, span[1]) - max(begin, reached))
         reached = max(reached, end)
     return total

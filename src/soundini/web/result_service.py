@@ -51,7 +51,7 @@ class ResultService(FileService):
     ) -> np.ndarray:
         """Return a frame of a finished edit, ``uint8 [H, W, 3]``, by default the middle one in full size.
 
-        With a ``height``, the default for a whole clip is the middle of its first ``during``, since the rest may be unedited.
+        With a ``height``, a full edit defaults to the middle of its first ``during`` span, since the rest may be unedited.
         """
         with Video(self.result(owner, job_id).video) as reader:
             form = self.queue.form(owner, job_id)
@@ -80,8 +80,8 @@ class ResultService(FileService):
         """Return the recipe of a finished job as JSON, with its painted masks and the parameters of its synthetic sounds.
 
         Args:
-            with_names: whether it has the visitor's names for the files. A recipe inside a video has none, because people
-                post that video without knowing what it carries.
+            with_names: whether to include the visitor's file names. A recipe inside a video omits them, because people post
+                that video without knowing what it contains.
         """
         content = exported_recipe(self.result(owner, job_id).recipe)
         form = self.queue.form(owner, job_id)
@@ -99,7 +99,7 @@ class ResultService(FileService):
         return json.dumps(content, indent=1)
 
     def restored(self, owner: str, file_id: str) -> Restored:
-        """Restore the form of an uploaded recipe, or of an uploaded video that carries one or was made here."""
+        """Restore the form of an uploaded recipe, or of an uploaded video that embeds a recipe or was made on this server."""
         file = self.uploads.find(owner, file_id)
         with recipe_file(file.path) as recipe:
             hashes = {file.sha256, output_hash(recipe) if recipe else ""} - {""}

@@ -1,7 +1,7 @@
 """The service behind the HTTP API. It previews forms, estimates their time, and runs them as jobs.
 
 A *form* describes an edit by the ids of uploaded files, and its *part* is the range of frames to edit. To *play* an edit is to
-draw its live preview. A *draft* is a preview that does not wait for scene analysis or object tracking.
+draw its live preview. A *draft* preview does not wait for scene analysis or tracking. *The paper's method* is diffusion.
 """
 
 import os
@@ -58,7 +58,7 @@ from soundini.web.sound_analysis import analyse_sound, best_stretch
 from soundini.web.stored_samples import has_samples, list_samples
 from soundini.web.uploads import ID, Uploads, lock_folder, owner_folder
 from soundini.web.views import Following, Heard, Marks, MatteChoice, PassageView, Price
-from soundini.web.ways import as_sketch, with_way, without_silence
+from soundini.web.ways import as_preview, with_way, without_silence
 
 
 class EditService(ResultService):
@@ -69,9 +69,9 @@ class EditService(ResultService):
 
     Args:
         folder: for all files of the server. It is created if needed. By default ``web`` in soundini's home.
-        models: the pack of all edits without a description. By default the form decides.
-        prior: for the paper's method on ``paper-small``, as in a request. Visitors cannot name one.
-        device: on which all jobs sample and track objects, as ``compute.device``.
+        models: the model pack for all edits without a description. By default the form decides.
+        prior: the diffusion model for the paper's method with ``paper-small``. Visitors cannot choose it.
+        device: the device on which all jobs sample and track objects, as ``compute.device``.
     """
 
     def __init__(
@@ -110,7 +110,7 @@ class EditService(ResultService):
             raise
 
     def close(self) -> None:
-        """Stop the running edit within a step. The next server can resume it."""
+        """Stop the running edit after its current step. It can be resumed after a restart."""
         for download in (self.clip, self.sam, self.recommended):
             download.cancel()
         self.queue.close()
@@ -121,13 +121,13 @@ class EditService(ResultService):
         return ResolvedForm(form, owner, *server)
 
     def _resolve_as_job(self, owner: str, form: EditForm) -> ResolvedForm:
-        """Resolve a form after choosing its way of editing, as :meth:`submit` would."""
+        """Resolve a form after choosing between drawing and diffusion, as :meth:`submit` would."""
         return self.resolve(owner, with_way(form, self._chosen_models)[0])
 
     def edit_request(self, owner: str, form: EditForm, folder: Path) -> EditRequest:
         return self.resolve(owner, form).request(folder)
 
-    # What a form would do
+    # Estimates and analysis of a form
 
     def estimate(self, owner: str, form: EditForm) -> Price:
         """Estimate how long an edit takes. The form needs no mask."""
@@ -159,17 +159,17 @@ class EditService(ResultService):
             return analyse_sound(edit, self._listener if kinds else None)
 
     def best_stretch(self, owner: str, form: EditForm, seconds: float) -> float:
-        """Return the second of a form's recording from which it is best heard for some seconds."""
+        """Return the start, in seconds, of the best excerpt of length ``seconds`` in a form's recording."""
         refuse_incomplete(form.as_drawn(effect=""))
         sound = self.resolve(owner, form).sound_file
         with self._listening, blaming("sound"), hiding_paths({sound.path: sound.label}):
             return best_stretch(self._listener, sound.path, seconds)
 
     def plan(self, owner: str, form: EditForm, *, draft: bool = False) -> list[PassageView]:
-        """Say what the paper's method would paint for the first sound of a form, whatever way the form asks for.
+        """Describe what the paper's method would paint for a form's first sound, even if the form asks for another method.
 
         Args:
-            draft: do not look at the video.
+            draft: whether to skip the scene analysis.
         """
         edit = self.resolve(owner, form).with_end()
         edit = edit.with_form(edit.form.each[0])
@@ -195,7 +195,7 @@ class EditService(ResultService):
         return []
 
     def regions(self, owner: str, form: EditForm) -> tuple[str, ...]:
-        """Name the region that a description gets in each frame of the part. A fire stands at a point, and has none."""
+        """Name the region chosen for a description in each frame of the part. A fire is placed at a point, and has no region."""
         edit = self._resolve_as_job(owner, form)
         with self._overview(edit) as (overview, pack):
             stands_at_a_point = edit.form.generate and overview.name_effect(pack)
@@ -248,7 +248,7 @@ class EditService(ResultService):
         ]
 
     def outline(self, owner: str, form: EditForm, *, fine: bool = False) -> np.ndarray:
-        """Return the region of the first sound in frame ``form.at``, ``uint8 [H, W]``, as far as it is known."""
+        """Return the mask of the first sound in frame ``form.at``, ``uint8 [H, W]``, without waiting for tracking."""
         if form.sound or form.effect or form.description:
             first = self._resolve_as_job(owner, form).form.each[0]
             with self._preview(owner, first, draft=True, is_shown=False) as preview:
@@ -260,7 +260,7 @@ class EditService(ResultService):
         return np.rint(255.0 * matte).astype(np.uint8)
 
     def named_parts(self, owner: str, form: EditForm) -> np.ndarray:
-        """Return the parts of the scene in frame ``form.at``, by the mattes that an export with a named region uses."""
+        """Segment frame ``form.at`` into scene parts, with the same mattes as an export with a named region."""
         edit = self.resolve(owner, form)
         is_fine = mattes.chosen_mattes(edit.recipe.mattes, True, []) == "fine"
         frame = self.frame(owner, form.video, form.at, PARSED_SIDE)
@@ -272,7 +272,7 @@ class EditService(ResultService):
     # The live preview
 
     def read(self, owner: str, form: EditForm) -> Generator[float]:
-        """Analyse the part in advance if that takes long, so that its previews start at once. Yield the share that is done."""
+        """Analyse the part in advance if that is slow, so that its previews start at once. Yield the fraction done."""
         edit = self.resolve(owner, form)
         if is_slow_to_analyse(edit.facts, edit.frame_count):
             with hiding_paths(edit.labels):
@@ -293,7 +293,7 @@ class EditService(ResultService):
         """Yield the frames of the live preview, see :meth:`FramePlayer.play`. A part in which the sound is silent has none.
 
         Args:
-            job: takes the place of ``form.film``. If it still runs, its finished frames from ``form.at`` on are played.
+            job: overrides ``form.film``. If that job is still running, its finished frames from ``form.at`` on are played.
             fine: use fine mattes. There are no frames if the export would not use them.
         """
         side = min(side or PREVIEW_SIDE, PREVIEW_SIDE)
@@ -345,7 +345,7 @@ class EditService(ResultService):
             raise ConfigError("this edit has no sound {number}; count them from 0", number=sound)
         form = self._resolve_as_job(owner, form).form
         is_generated, single = form.is_generated, form.each[sound]
-        if single.generate:  # a sampled fire stands where the drawn one does
+        if single.generate:  # a sampled fire has the same position as a drawn one
             if not self.clip.is_ready():  # the example plays without CLIP
                 return Marks()
             with self._overview(self.resolve(owner, single)) as (overview, pack):
@@ -353,7 +353,7 @@ class EditService(ResultService):
                     return Marks()
             form, sound = single.as_drawn(effect=effect), 0
         with self._preview(owner, form, draft=draft) as preview, suppress(UnheardError):
-            handle = handle and not (is_generated and preview.is_draft)  # it may yet move
+            handle = handle and not (is_generated and preview.is_draft)  # may still move
             marks = self._player.marks(preview, sound, with_handle=handle)
             if marks.handle and not preview.is_draft:  # fine mattes can choose another position
                 wants_fine = is_generated or self._player.wants_fine_mattes(preview)
@@ -367,7 +367,7 @@ class EditService(ResultService):
         self, owner: str, form: EditForm, *, draft: bool, is_shown: bool = True
     ) -> Iterator[Preview]:
         """Check a form and prepare its preview. If its frames are not shown, a description needs no material yet."""
-        edit = self.resolve(owner, as_sketch(form, self._chosen_models))
+        edit = self.resolve(owner, as_preview(form, self._chosen_models))
         edit = edit.with_fields(scope="all", layer=None)
         refuse_incomplete(edit.form)
         edit.check_masks()
@@ -384,9 +384,9 @@ class EditService(ResultService):
         ):
             request = edit.request(scratch)
             is_draft = is_draft and not self._player.is_analysed(edit.part[1])
-            whole = edit.with_fields(end=request.end)
+            with_end = edit.with_fields(end=request.end)
             traces = [
-                self._trace(whole, single.object) if is_traced else None
+                self._trace(with_end, single.object) if is_traced else None
                 for single, is_traced in zip(form.each, form.traced, strict=True)
             ]
             for trace in filter(None, () if draft else traces):
@@ -396,7 +396,7 @@ class EditService(ResultService):
     # Jobs
 
     def submit(self, owner: str, form: EditForm, *, is_placed: bool = False) -> str:
-        """Check a form, queue its job, and return the job's id. Recordings skip their opening silence, unless ``is_placed``."""
+        """Check a form, queue its job, and return the job's id. Leading silence is skipped, unless ``is_placed``."""
         refuse_incomplete(form)
         form, notes = with_way(form, self._chosen_models)
         label = job_label(form, lambda file_id: self.uploads.find(owner, file_id).label)
@@ -416,7 +416,7 @@ class EditService(ResultService):
         for single, recipe in zip(edit.form.each, edit.recipes, strict=True):
             with blaming("effect"):
                 if (name := recipe.effect.name) and find_ready(name):
-                    # The request's own error says where the name of a material belongs.
+                    # This raises the request's own error, which explains where a material's name belongs.
                     edit.with_form(single).request_without_masks()
                 elif name:
                     find_effect(name)
@@ -472,18 +472,18 @@ class EditService(ResultService):
     ) -> Iterator[JobEvent]:
         """Pass on the events of a job. Estimate its time beforehand, and correct later estimates by its real time."""
         form, estimator, edit = edit.form, self._estimator, edit.with_end()
-        is_whole, estimated = form.scope == "all", 0.0
-        if form.is_generated and is_whole:
+        is_full, estimated = form.scope == "all", 0.0
+        if form.is_generated and is_full:
             estimated = self.estimate(job.owner, form).seconds or 0.0
             job.set_estimate(estimated, estimator.copying_seconds(edit))
-        elif form.description is not None and not (form.material or form.is_generated or is_whole):
+        elif form.description is not None and not (form.material or form.is_generated or is_full):
             estimated = estimator.material_seconds(request.recipe)
         began_loading = time.monotonic()
         estimator.calibrate(self._open(request), is_take=form.is_generated)
-        is_plain = is_whole and not (form.layer or form.is_described or any(self._untracked(edit)))
+        is_plain = is_full and not (form.layer or form.is_described or any(self._untracked(edit)))
         began = time.monotonic()
         for event in events:
-            if isinstance(event, EditDone) and form.is_generated and is_whole:
+            if isinstance(event, EditDone) and form.is_generated and is_full:
                 estimator.remember_tracked_figures(edit.form)
                 list_samples(job.folder, event.sample_files)
             if isinstance(event, FileDone) and job.is_uninterrupted:

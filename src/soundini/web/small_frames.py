@@ -24,7 +24,7 @@ _JPEG_QUALITY = 90
 
 
 class SmallFrames:
-    """The frames that were decoded last, as JPEG. Any thread may use them."""
+    """A thread-safe cache of the most recently decoded frames, as JPEG."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
@@ -32,7 +32,7 @@ class SmallFrames:
         self._bytes = 0
 
     def add(self, info: VideoInfo, number: int, rgb: np.ndarray, side: int = FLOW_SIDE) -> None:
-        """Cache a frame that was decoded with at most ``side`` pixels a side."""
+        """Cache a frame that was decoded with a longer side of at most ``side`` pixels."""
         key = info.path, number, side
         if not _is_large(info) or key in self._jpegs:
             return
@@ -45,7 +45,7 @@ class SmallFrames:
                 self._bytes -= self._jpegs.popitem(last=False)[1].nbytes
 
     def fill(self, info: VideoInfo, numbers: range) -> Iterator[int]:
-        """Decode those of some frames that are not cached yet, and yield the number of each."""
+        """Decode and cache the missing frames among ``numbers``, and yield the number of each."""
         missing = [n for n in numbers if (info.path, n, FLOW_SIDE) not in self._jpegs]
         if missing and _is_large(info) and self._bytes < _MAX_BYTES / 2:
             for number, _ in zip(missing, self.read(info, missing, FLOW_SIDE), strict=True):
@@ -54,10 +54,10 @@ class SmallFrames:
     def read(
         self, info: VideoInfo, numbers: Sequence[int], side: int, times: Sequence[float] = ()
     ) -> Generator[np.ndarray]:
-        """Yield some frames, in rising order. From the first one that is not cached, they are decoded.
+        """Yield the frames ``numbers``, in ascending order. Decoding takes over at the first frame that is not cached.
 
         Args:
-            times: their seconds, if a frame close to each will do. That takes less than half the time.
+            times: the frames' times in seconds, if a nearby frame is acceptable for each. That more than halves the time.
         """
         cached_side = max(side, FLOW_SIDE) if _is_large(info) else side
         height, width = size_within((info.height, info.width), side)

@@ -1,4 +1,4 @@
-"""Analyse a sound for the page's timeline, as an edit would hear it, and find the stretch in which a recording is best heard.
+"""Analyse a sound for the page's timeline exactly as an edit would, and find the best excerpt (*stretch*) of a recording.
 
 The *strength* of a sound is the envelope that drives its effect, 0 to 1. A *passage* is a stretch with one class of sound.
 """
@@ -34,23 +34,23 @@ _WAVEFORM_POINTS = 600
 _ENVELOPE_POINTS = 240
 _GUESSES = 3
 _MAX_CLASSIFIED_MOMENTS = 48
-"""Each moment needs a pass through the sound network."""
+"""Maximum number of moments that are classified. Each needs a pass through the sound network."""
 _MIN_CLASSIFIED_GAP_SECONDS = 0.25
 _SEARCH_SECONDS = 60.0
-"""Time around the loudest moment of a recording in which its best stretch is looked for."""
+"""Length of the search range for the best stretch, centred on the loudest moment of the recording."""
 _SEARCH_STEP_SECONDS = 0.1
 _NO_EFFECT_WEIGHT = 0.1
 """Factor on the strength of sounds for which nothing is shown, such as talk."""
 _STEADY_RATIO = 1.003
-"""Factor by which the next stretch may score higher while the sound still counts as steady."""
+"""A score is a local peak unless the next stretch scores higher by more than this factor."""
 _GOOD_ENOUGH_SHARE = 0.95
-"""Share of the best score from which an earlier stretch is preferred."""
+"""The earliest peak that reaches this fraction of the best score is chosen."""
 _MIN_CHANGE_STRENGTH = 0.2
-"""Mean strength that each of two sounds needs for the change between them to be chosen."""
+"""Minimum mean strength of both sounds for a stretch to be centred on the change between them."""
 _MIN_SHOWN_SECONDS = 0.8
-"""Time that a sound needs within the stretch to be recognised on screen."""
+"""Minimum duration of a sound within the stretch for a viewer to recognise it."""
 _SLIVER_PENALTY = 0.7
-"""Factor on the score of a stretch that begins or ends with a shorter piece of a sound."""
+"""Factor on the score of a stretch that begins or ends with less than ``_MIN_SHOWN_SECONDS`` of a sound."""
 
 
 def analyse_sound(edit: ResolvedForm, listener: Listener | None) -> Heard:
@@ -130,9 +130,9 @@ def _talks_in_video(edit: ResolvedForm) -> Sequence[Talk]:
 
 
 def best_stretch(listener: Listener | None, sound_file: Path, seconds: float) -> float:
-    """Return the second of a recording at which its best stretch of some length begins.
+    """Return the start, in seconds, of a recording's best stretch of length ``seconds``.
 
-    A short bang gets the middle of its stretch, and so does the change from one loud sound to another.
+    The stretch is centred on a short bang, or on the change from one loud sound to another.
     """
     sound, step = load_sound(sound_file), _SEARCH_STEP_SECONDS
     if sound.duration <= seconds:
@@ -152,7 +152,7 @@ def best_stretch(listener: Listener | None, sound_file: Path, seconds: float) ->
     for passage in all_passages:
         if passage.effect == NO_EFFECT:
             strength[(times >= passage.begin) & (times < passage.end)] *= _NO_EFFECT_WEIGHT
-    # A stretch scores by its strength, most of all in its middle.
+    # The score is the strength under a sine window, which favours the middle.
     count = min(len(times), round(seconds / step))
     scores = np.convolve(strength, np.sin(np.pi * (np.arange(count) + 0.5) / count), "valid")
     starts = step * np.arange(len(scores))
@@ -177,7 +177,7 @@ def best_stretch(listener: Listener | None, sound_file: Path, seconds: float) ->
 
 
 def _drawable(shares: dict[str, float]) -> dict[str, float]:
-    """Sort effects by their probability. Sounds that only sampling can show count as having no effect."""
+    """Sort effects by their probability. Sounds that only diffusion can show are merged into "no effect"."""
     if SAMPLED in shares:
         shares[NO_EFFECT] += shares.pop(SAMPLED)
     return dict(sorted(shares.items(), key=lambda item: -item[1]))

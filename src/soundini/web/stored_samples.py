@@ -1,6 +1,6 @@
-"""Tell whether the store still has the samples of a take, which is a job that ran the paper's method.
+"""Check whether the disk cache still has the samples of a *take*, which is a job that ran diffusion.
 
-A later job that only keeps more of the scene or lowers the strength can then composite these samples again, and needs no
+A later job that only excludes more of the scene (``keep``) or lowers the strength can composite these samples again, without
 sampling. Each take lists its sample files in its own folder, so the answer survives a restart.
 """
 
@@ -12,7 +12,7 @@ from pathlib import Path
 from soundini import __version__
 from soundini.base.files import write_whole
 from soundini.base.settings_files import read_json
-from soundini.web.form import EditForm, changed_by_sound
+from soundini.web.form import EditForm, update_sounds
 from soundini.web.jobs import SAMPLES, JobQueue
 
 
@@ -39,4 +39,4 @@ def _without_compositing(form: EditForm) -> EditForm:
     """Reset the fields that do not change what is sampled."""
     changes = [{"keep": (), "strength": max(sound.strength, 1)} for sound in form.all_sounds]
     settings = tuple(line for line in form.settings if not line.startswith("output."))
-    return changed_by_sound(form, changes).model_copy(update={"settings": settings, "at": 0})
+    return update_sounds(form, changes).model_copy(update={"settings": settings, "at": 0})

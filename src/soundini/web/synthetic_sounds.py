@@ -1,6 +1,6 @@
 """Synthesise a sound for an effect, for visitors who have no recording.
 
-The parameters are stored beside the sound and exported with a recipe, so that somebody who never had the file gets it again.
+The parameters are stored next to the sound and exported with a recipe, so that anybody can regenerate the file.
 """
 
 import threading
@@ -22,9 +22,9 @@ SYNTHESES = "syntheses"
 MAX_SECONDS = 120
 MAX_ONSETS = 500
 _MAX_SHARED_SECONDS = 10
-"""Length of the longest sound without chosen onsets. All visitors share these files."""
+"""Maximum length of a sound without custom onsets. All visitors share these files."""
 _SOUND_FOR_PLUG_INS = "music"
-"""It has beats and is never silent, so any effect reacts to it."""
+"""The fallback sound for effects without their own. Music has beats and is never silent, so any effect reacts to it."""
 _SYNTHESISING = threading.Lock()
 
 

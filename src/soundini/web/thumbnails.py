@@ -36,7 +36,7 @@ _STILL_SECONDS = 3
 _STILL_FRAME_RATE = 4
 _CACHED_STILLS = 8
 _LOUD_SHARE = 0.9
-"""Share of the greatest strength from which a moment counts as loud."""
+"""Threshold for a loud frame, as a fraction of the maximum strength."""
 
 
 class Thumbnails:
@@ -61,7 +61,7 @@ class Thumbnails:
 
         Args:
             key: the id of the video and the number of the frame.
-            frame: returns the frame, with at most :data:`THUMBNAIL_SIDE` pixels a side.
+            frame: returns the frame, with a longer side of at most :data:`THUMBNAIL_SIDE` pixels.
             settings: the effect's own, ``name=value`` each.
         """
         with self._working:
@@ -125,6 +125,6 @@ def _around_change(painted: np.ndarray, source: np.ndarray) -> np.ndarray:
 
 
 def _clearest_frame(strength: np.ndarray) -> int:
-    """Return the frame after the last loud one: a burst begins with a flash that hides it."""
+    """Return the frame after the last loud frame, since a burst begins with a flash that hides the effect."""
     last_loud = int(np.flatnonzero(strength >= _LOUD_SHARE * strength.max())[-1])
     return min(last_loud + 1, len(strength) - 1)

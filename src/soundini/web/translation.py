@@ -1,4 +1,4 @@
-"""Translate soundini's messages for the page, with the labels of its fields in place of settings.
+"""Translate soundini's messages for the page, replacing the names of settings with the labels of the page's fields.
 
 The tables are in ``page/texts/problems``. They map the template of a message to the page's sentence, which has the same
 fields. ``{kind:said}`` is also looked up in the table's words, ``{region:parts}`` uses the page's names for parts of a scene,
@@ -17,10 +17,10 @@ from soundini.web.views import JobView
 _FIRST_SYLLABLE = ord("가")
 _LAST_SYLLABLE = ord("힣")
 _FINALS = 28
-"""Unicode lists each Hangul syllable with so many final consonants in a row. Number 0 is no consonant."""
+"""Number of consecutive code points per Hangul syllable, one for each final consonant. Index 0 is no final consonant."""
 _RIEUL = 8
 _DIGIT_FINALS = {"0": 21, "1": _RIEUL, "3": 16, "6": 1, "7": _RIEUL, "8": _RIEUL}
-"""Final consonants of the digits' names: yeong, il, sam, yuk, chil, pal. The others have none."""
+"""Final consonants of the digits' Korean names: yeong, il, sam, yuk, chil, pal. The other digits have none."""
 PARTICLES = {
     "은(는)": ("은", "는"),
     "이(가)": ("이", "가"),
@@ -32,10 +32,10 @@ PARTICLES = {
 MAX_MESSAGE_CHARS = 1000
 """Maximum length of a message that is shown, in characters."""
 _MAX_VALUE_CHARS = 160
-"""Maximum length of a value in it, in characters."""
+"""Maximum length of a value within a message, in characters."""
 _FIELD = re.compile(rf"\{{([\w.]+)(?::(\w+))?\}}({'|'.join(map(re.escape, PARTICLES))})?")
 _OPTION_LABELS = {"region.track": "mask.track", "keep": "object.stays", "add": "object.joins"}
-"""Texts of the page for options whose label is not ``look.NAME``."""
+"""Keys of the page's texts for the options whose label is not ``look.NAME``."""
 
 
 def particle_after(particle: str, before: str) -> str:
@@ -57,7 +57,7 @@ def particle_after(particle: str, before: str) -> str:
 
 
 class Translator:
-    """Words messages in one language of the page, ``en`` or ``ko``."""
+    """Translates messages into one language of the page, ``en`` or ``ko``."""
 
     def __init__(self, language: str) -> None:
         self._page: dict[str, str] = page_texts(language)
@@ -68,7 +68,7 @@ class Translator:
         self._words: dict[str, str] = table["words"]
 
     def text(self, message: Message) -> str:
-        """Translate a message. One that the table lacks stays English, after a sentence that says so."""
+        """Translate a message. If the table lacks it, it stays in English, with a note that says so."""
         translated = self._from_table(message)
         if translated is None:
             english = self._english(message)
@@ -149,5 +149,5 @@ def page_texts(name: str) -> dict[str, Any]:
     return json.loads(file.read_text(encoding="utf-8"))
 
 
-def _shorten(text: str, most: int) -> str:
-    return text if len(text) <= most else text[: most - 1] + "…"
+def _shorten(text: str, max_chars: int) -> str:
+    return text if len(text) <= max_chars else text[: max_chars - 1] + "…"

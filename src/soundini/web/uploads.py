@@ -1,7 +1,7 @@
 """Store the files that visitors upload, and enforce the limits on them.
 
-An upload is written to ``incoming/``, checked by decoding it, and then moved to ``owners/OWNER/files/ID/`` beside a record. So it
-is stored whole or not at all. Its *label* is the visitor's name for it, which is shown but never used as a path.
+An upload is written to ``incoming/``, checked by decoding it, and then moved atomically to ``owners/OWNER/files/ID/`` with its
+metadata record. Its *label* is the visitor's name for it, which is shown but never used as a path.
 """
 
 import hashlib
@@ -53,17 +53,17 @@ _LEFTOVERS = {
     ID.pattern: _UPLOAD_FILES,
     r"tmp[a-z0-9_]{8}": r"\d+\.jpg|mask-\d+\.png|still\.mp4|.+ \(synthetic\)\.wav",
 }
-"""The folders that a killed server leaves unfinished, and their files."""
+"""Patterns of the temporary folders that a killed server leaves behind, each with the pattern of its files."""
 PREVIEW_FILES = r"frames|\d+\.((rough\.)?jpg|\d+)"
-"""The files in the folder of a live preview."""
+"""Pattern of the file names in the folder of a live preview."""
 OVERLAY_FILE = rf"{ID.pattern}\.mp4"
 _MAX_LABEL_CHARS = 120
 _IN_USE_SECONDS = 3600.0
-"""Seconds after its last use in which an upload may still be shown on somebody's page."""
+"""An upload is not evicted for this long after its last use, since an open page may still show it."""
 _EVEN_TOLERANCE_SECONDS = 0.001
-"""Error that evenly spaced frames may have, as in files that count milliseconds."""
+"""Tolerance for treating frames as evenly spaced. It covers containers with millisecond timestamps."""
 _PHOTOGRAPH_SECONDS = 1200
-"""Longest video that is made of a photograph, unless the limit of videos is lower."""
+"""Maximum length of the video made from a photograph, unless the limit for videos is lower."""
 _MAX_SAMPLE_RATE = 192_000
 """Maximum sample rate of a sound. Otherwise a small file could become gigabytes of silence."""
 
@@ -87,7 +87,7 @@ def _read_record(folder: Path) -> StoredFile:
 
 
 def last_used(path: Path) -> float:
-    """Return when an upload's folder or an overlay was last used, in seconds since 1970, or infinity if it is gone."""
+    """Return the Unix time at which an upload's folder or an overlay was last used, or infinity if it is gone."""
     record = path / _RECORD
     try:
         return (record if record.exists() else path).stat().st_mtime
@@ -96,7 +96,7 @@ def last_used(path: Path) -> float:
 
 
 def delete_upload(folder: Path) -> None:
-    """Delete the folder of an upload, and what the store has of it."""
+    """Delete the folder of an upload, and its entries in the disk cache."""
     store.forget(folder / FILE_NAMES["video"])
     delete_own(folder, _UPLOAD_FILES)
 
@@ -136,7 +136,7 @@ class Incoming:
     Args:
         staging: folder of unfinished uploads.
         folder: folder of the owner's files.
-        room: free bytes.
+        room: the remaining storage quota, in bytes.
     """
 
     def __init__(
@@ -170,13 +170,13 @@ class Incoming:
 
     def expect(self, size: int) -> None:
         """Raise an error if a file of that many bytes is too large."""
-        most = self._limits.upload_bytes(self._kind)
-        if size > most:
+        limit = self._limits.upload_bytes(self._kind)
+        if size > limit:
             raise TooLargeError(
                 "{file}: is larger than {amount:g} MiB, the most that a {kind} may be here; make it "
                 "smaller, or cut it shorter",
                 file=self._label,
-                amount=most / MIB,
+                amount=limit / MIB,
                 kind=self._kind,
             )
         if size > self._room:
@@ -207,7 +207,7 @@ class Incoming:
 
 
 class Uploads:
-    """The uploaded files of all visitors. ``files_in_use`` returns the ids of those that jobs need."""
+    """The uploaded files of all visitors. ``files_in_use`` returns the ids of the files that jobs need."""
 
     def __init__(
         self, root: Path, limits: Limits, files_in_use: Callable[[], Collection[str]]
@@ -224,7 +224,7 @@ class Uploads:
 
     @contextmanager
     def scratch_folder(self) -> Iterator[Path]:
-        """Yield a temporary folder. If the server is killed, the next one deletes it."""
+        """Yield a temporary folder. If the server is killed, the folder is deleted at the next start."""
         with tempfile.TemporaryDirectory(dir=self._incoming) as folder:
             yield Path(folder)
 
@@ -239,10 +239,10 @@ class Uploads:
         limits = self._limits
         folder = owner_folder(self.root, owner) / "files"
         files = {path: folder_bytes(path) for path in id_folders(folder)}
-        most = limits.storage_mib * MIB - limits.upload_bytes(kind)
+        max_used = limits.storage_mib * MIB - limits.upload_bytes(kind)
 
         def lacks_room() -> bool:
-            return len(files) >= limits.files or sum(files.values()) > most
+            return len(files) >= limits.files or sum(files.values()) > max_used
 
         if lacks_room():
             in_use, idle_before = self._files_in_use(), time.time() - _IN_USE_SECONDS
@@ -271,7 +271,7 @@ class Uploads:
             return incoming.finish()
 
     def keep(self, owner: str, kind: FileKind, data: bytes, label: str) -> str:
-        """Return the id of the owner's file with these bytes. It is stored if there is none."""
+        """Return the id of the owner's file with these bytes, storing them first if there is no such file."""
         file_id = self.by_hash(owner, hashlib.sha256(data).hexdigest(), kind)
         return file_id or self.add(owner, kind, io.BytesIO(data), label).id
 
@@ -285,7 +285,7 @@ class Uploads:
         return facts
 
     def open(self, owner: str, file_id: str, side: int | None = None) -> Video:
-        """Open a video, or a photograph as its longest video, with at most so many pixels a side."""
+        """Open a video, or a photograph as a video of the maximum length, with a longer side of at most ``side`` pixels."""
         facts = self.facts(owner, file_id)
         path = self.find(owner, file_id).path
         if facts.is_photograph:
@@ -293,7 +293,7 @@ class Uploads:
         return Video(path, side=side)
 
     def frame_times(self, owner: str, file_id: str) -> tuple[float, ...]:
-        """Return the second at which each frame begins and the last one ends, or nothing if frames are evenly spaced."""
+        """Return the start of each frame and the end of the last, in seconds, or nothing if frames are evenly spaced."""
         file, facts = self.find(owner, file_id), self.facts(owner, file_id)
         with hiding_paths({file.path: file.label}):
             if facts.is_photograph:
@@ -341,7 +341,7 @@ def _check_video(path: Path, limits: Limits) -> VideoFacts:
     frames = len(video)
     seconds = info.duration or frames / info.frame_rate
     with suppress(MediaError):  # an edit says which frame is damaged
-        if max(video.times(), default=0) >= seconds:  # files of uneven frames may state too little
+        if max(video.times(), default=0) >= seconds:  # variable-rate files may understate it
             seconds = max(seconds, video.end)
     _check_seconds(path, seconds, limits.video_seconds, "video")
     return _facts_of(info, frames, seconds)
@@ -393,7 +393,7 @@ def _check_mask(path: Path, limits: Limits) -> None:
 
 
 def _check_recipe(path: Path, limits: Limits) -> None:
-    """Accept JSON, and videos, which may have been made here."""
+    """Accept a JSON file, or a video, which may be an earlier result of this server."""
     try:
         if is_json(path):
             read_json(path)
@@ -420,12 +420,12 @@ def _check_size(path: Path, width: int, height: int, limits: Limits) -> None:
         )
 
 
-def _check_seconds(path: Path, seconds: Fraction, most: float, what: str) -> None:
-    if seconds > most:
+def _check_seconds(path: Path, seconds: Fraction, limit: float, what: str) -> None:
+    if seconds > limit:
         raise MediaError(
             "{file}: lasts longer than {seconds:g} s, the most that a {kind} may here; cut it shorter",
             file=path,
-            seconds=most,
+            seconds=limit,
             kind=what,
         )
 

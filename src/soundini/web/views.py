@@ -60,7 +60,7 @@ class JsonRecord(BaseModel):
 
     @classmethod
     def model_parametrized_name(cls, params: tuple[type[Any], ...]) -> str:
-        """Name a generic record in the API's description, which only shows the one with text."""
+        """Omit the type parameter from a generic record's name, since the API schema shows only the variant with text."""
         return cls.__name__
 
 

@@ -1,7 +1,7 @@
-"""Fill in what a form leaves to the server: its way of editing, and where its recordings begin.
+"""Fill in what a form leaves to the server: its way of editing, and how much leading silence its recordings skip.
 
-A *way* is drawing an effect, painting a material, or sampling by the paper's method. A job stores the completed form, so it
-resumes in the same way whatever is installed meanwhile.
+A *way* is drawing an effect, painting a material, or sampling by diffusion (the paper's method). A job stores the completed
+form, so it resumes in the same way even if the installed packages change.
 """
 
 from pathlib import Path
@@ -14,7 +14,7 @@ from soundini.editing.request.starting import PLAIN_PRESETS
 from soundini.errors import Message
 from soundini.models.store import SMALL_PACK
 from soundini.web.errors import blaming
-from soundini.web.form import EditForm, changed_by_sound, settings_of
+from soundini.web.form import EditForm, settings_of, update_sounds
 from soundini.web.resolved_form import ResolvedForm
 from soundini.web.synthetic_sounds import synthesis_of
 
@@ -31,12 +31,12 @@ def with_way(form: EditForm, models: str | None) -> tuple[EditForm, tuple[Messag
     if start.models != SMALL_PACK or not any(map(_can_be_sampled, form.each)):
         return form, ()
     generated = {"generate": True, "description": ""}
-    form = changed_by_sound(form, [generated if _can_be_sampled(x) else {} for x in form.each])
+    form = update_sounds(form, [generated if _can_be_sampled(x) else {} for x in form.each])
     return form.model_copy(update={"preset": form.preset or PIPELINE}), ()
 
 
-def as_sketch(form: EditForm, models: str | None) -> EditForm:
-    """Let effects stand in for the sounds that :func:`with_way` would sample, because the live preview only draws."""
+def as_preview(form: EditForm, models: str | None) -> EditForm:
+    """Replace diffusion with drawn effects where :func:`with_way` would choose it, because the live preview only draws."""
     if _default_start(form, models).models != SMALL_PACK:
         return form
     preset = form.preset if form.preset in PLAIN_PRESETS else "fast"
@@ -44,7 +44,7 @@ def as_sketch(form: EditForm, models: str | None) -> EditForm:
 
 
 def _default_start(form: EditForm, models: str | None) -> Start:
-    """Choose the models and the preset, unless a description, ``generate`` or a ``film`` has named the way already."""
+    """Choose the default models and preset, unless a description, ``generate`` or a ``film`` already determines the way."""
     if form.is_described or form.is_generated or form.film:
         return Start()
     with blaming("settings"):
@@ -58,7 +58,7 @@ def _can_be_sampled(form: EditForm) -> bool:
 
 
 def opening_silence(edit: ResolvedForm) -> float:
-    """Return the seconds of silence to skip at the start of the first sound. A synthetic sound is timed already."""
+    """Return the seconds of silence to skip at the start of the first sound. A synthetic sound is never shifted."""
     if edit.facts.is_photograph or edit.form.sound in (SELF, NO_SOUND):
         return 0.0
     file = edit.sound_file
@@ -78,4 +78,4 @@ def without_silence(edit: ResolvedForm) -> tuple[EditForm, list[Message]]:
             offset.append(f"sound.offset={-seconds}")
             notes.append(note_of_silence(single.sound_file.label, seconds))
         changes.append({"settings": (*sound.settings, *offset)})
-    return changed_by_sound(edit.form, changes), notes
+    return update_sounds(edit.form, changes), notes

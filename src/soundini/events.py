@@ -18,12 +18,12 @@ _GREY_LEVELS = 127.5
 
 @dataclass(frozen=True)
 class MaskMade:
-    """Another frame has been read and has its mask. During sampling, this also reports the tracking of figures.
+    """Another frame has been read and has its mask. During sampling, this also reports the tracking of people and animals.
 
     Args:
         frames: number of frames so far.
-        total: frames of the part according to the file, or None if the file does not say.
-        is_following: whether objects are tracked, which takes longer. Before the edit, a frame counts once for each object.
+        total: number of frames to edit, or None if the video's metadata does not give it.
+        is_following: whether objects are tracked, which is slower. Before the edit, a frame is counted once per object.
     """
 
     frames: int
@@ -72,10 +72,10 @@ class StepDone:
         step: finished evaluations of this edit, over all windows.
         total: all evaluations of this edit.
         losses: mean of each guidance term over the window, unweighted.
-        preview: the middle frame of the window as the model sees it now, ``uint8 [H, W, 3]``.
+        preview: the model's current estimate of the window's middle frame, ``uint8 [H, W, 3]``.
         share: the fraction of the work that is done, if steps may differ in their cost.
-        in_scene: for the pipeline, a function that composites the preview, and returns the number of that frame in the
-            video and the frame. It takes as long as a step, and has to be called before the next event is asked for.
+        in_scene: if the paper's method samples frames, a function that composites the preview into its frame and returns
+            ``(frame number, frame)``. It takes as long as a step, and must be called before the next event is requested.
     """
 
     window: int
@@ -99,9 +99,9 @@ class FrameDone:
     """A frame is finished.
 
     Args:
-        index: index of the frame in the edited part.
+        index: index of the frame within the edited range.
         rgb: ``uint8 [H, W, 3]`` at the size of the video.
-        hidden: how much of the footage the edit hides, ``float32 [H, W]`` in [0, 1], or None if it only relights.
+        hidden: opacity of the edit over the footage, ``float32 [H, W]`` in [0, 1], or None if it only relights.
     """
 
     index: int
@@ -162,12 +162,12 @@ class EditDone:
 
     Args:
         seconds: wall time of sampling, or else of drawing, including windows that were finished in an earlier run.
-        temporal: coherence figures of ``SoundEditor``, or None for a single frame and for a file.
+        temporal: temporal consistency, measured only by ``SoundEditor``. None for a single frame or a file.
         losses: means of the guidance terms at the last guided step of the last window.
         seams: how visible the borders of windows are, or None if no effect continues across one.
         follows: rank correlation between the level of the sound and the change of each frame, -1 to 1. None for few frames,
             or if the sound neither rises nor falls.
-        sampled: where the edit was sampled (``frame``, ``tile``, ``plate``), each with the losses that acted there.
+        sampled: the names of the active losses for each kind of sampled image (``frame``, ``tile``, ``plate``).
         warnings: problems that show only in the finished frames, such as that none has changed.
         sample_files: for each sampled window, its file in the cache, or None if it cannot be cached. Windows that a resumed
             job had finished earlier are left out.
@@ -186,10 +186,10 @@ class EditDone:
 
 @dataclass(frozen=True)
 class PicturesSeen:
-    """A network has processed some of its images.
+    """Progress through the inputs of a training run or a measurement.
 
     Args:
-        done: number of images so far.
+        done: number of files or frames processed so far.
     """
 
     done: int
@@ -202,7 +202,7 @@ class FileDone:
 
     Args:
         seconds: wall time since the edit was started or resumed, including reading and writing.
-        warnings: differences from the request, one line each.
+        warnings: ways in which the result may differ from the request, one line each.
         layer: file of the effect alone, or None. The same as ``path`` if no video was requested.
     """
 

@@ -1,6 +1,6 @@
 """The entry point of the command line: parse the arguments with tyro, run the command, and turn errors into exit codes.
 
-It joins the commands of ``cli/`` with those of the package ``soundini_lab``, which trains and measures.
+It joins the commands of ``cli/`` with those of the package ``soundini_lab``, which trains and evaluates models.
 """
 
 import gc
@@ -40,7 +40,7 @@ from soundini.errors import Message, Option, SoundiniError, needing_torch
 from soundini_lab.commands import LabCommand
 
 _FLAG = re.compile(r"(?<!\S)--\w[\w-]*")
-_NUMBERS = re.compile(r"-[\d.,-]+")
+_NEGATIVE_NUMBERS = re.compile(r"-[\d.,-]+")
 _HELP = ("-h", "--help", "--help-all")
 _FILE_OPTIONS = {"-o", "--output", "-s", "--sound", "-m", "--mask", "--recipe"}
 Command = (
@@ -66,7 +66,7 @@ _METAVAR_WORDS = {"INT": "a whole number", "FLOAT": "a number, such as 0.5"}
 _OPENMP_WAITING = {"OMP_WAIT_POLICY": "PASSIVE", "GOMP_SPINCOUNT": "3000", "KMP_BLOCKTIME": "0"}
 """Makes OpenMP's idle threads sleep, after spinning long enough to bridge the gap between two operations."""
 _GC_THRESHOLD = 50_000
-"""Number of new objects after which Python looks for garbage."""
+"""Number of allocations between two garbage collections."""
 
 
 def main(argv: Sequence[str] | None = None) -> int:
@@ -89,23 +89,22 @@ def main(argv: Sequence[str] | None = None) -> int:
 def _configure_process() -> None:
     if not sys.warnoptions:
         warnings.simplefilter("ignore")  # warnings of libraries are for programmers, not for users
-    # Threads of torch and NumPy that wait must not keep cores busy. Both read these once, when they are imported.
+    # Idle threads of torch and NumPy must not keep cores busy. Both libraries read these variables once, on import.
     os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "16")  # 2**16 cycles
-    if os.environ.keys().isdisjoint(
-        _OPENMP_WAITING
-    ):  # each of them would overrule a user's other one
+    # If the user has set any of these variables, the other two would override it.
+    if os.environ.keys().isdisjoint(_OPENMP_WAITING):
         os.environ.update(_OPENMP_WAITING)
-    # Importing torch makes many objects that stay, and the collector would look through them again and again.
+    # Importing torch creates many long-lived objects, which the collector would scan repeatedly.
     gc.set_threshold(_GC_THRESHOLD)
-    if isinstance(sys.stdout, io.TextIOWrapper):  # a log on Windows has few characters
+    if isinstance(sys.stdout, io.TextIOWrapper):  # on Windows, redirected output is not UTF-8
         sys.stdout.reconfigure(errors="backslashreplace")
 
 
 def _restart_in_utf8() -> None:
-    """Start the command again if its locale is ASCII. Python could open no file that a batch or a recipe names with an accent."""
+    """Restart in UTF-8 mode if the locale is ASCII, in which Python cannot open file names with accents."""
     is_command = Path(sys.argv[0].removesuffix("__main__.py")).name == "soundini"
     if is_command and sys.getfilesystemencoding() == "ascii":
-        os.environ["PYTHONUTF8"] = "1"  # for its workers
+        os.environ["PYTHONUTF8"] = "1"  # for child processes
         os.execv(sys.executable, [sys.executable, "-X", "utf8", *sys.orig_argv[1:]])
 
 
@@ -120,7 +119,7 @@ def run_command(run: Callable[[], int]) -> int:
         words = "stopped" if hasattr(error, "__notes__") else "stopped; nothing was written"
         return fail(words, _INTERRUPTED_EXIT_CODE, error, kind="")
     except BrokenPipeError:
-        # Nobody reads the output any more. Without this, the flush at exit would fail again.
+        # The reader has closed the pipe. Without this, the flush at exit would fail again.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         return 0
     except OSError as error:
@@ -178,7 +177,7 @@ def _with_dashed_files(argv: Sequence[str]) -> list[str]:
     """Write ``./`` before each file name that begins with a dash, so that it is not taken for an option."""
     arguments = list(argv)
     for i, text in enumerate(takewhile("--".__ne__, argv)):
-        if text == "-" or not text.startswith("-") or _NUMBERS.fullmatch(text):
+        if text == "-" or not text.startswith("-") or _NEGATIVE_NUMBERS.fullmatch(text):
             continue
         is_expected = i > 0 and arguments[i - 1] in _FILE_OPTIONS
         if (is_expected and ("." in text or not text.startswith("--"))) or os.path.lexists(text):
@@ -199,7 +198,7 @@ def _run(argv: list[str]) -> int:
             command = parse(argv)
     except SystemExit as end:  # tyro has printed help, or an error
         return fail(_shorten_tyro_error(errors.getvalue())) if end.code else 0
-    is_read_by_programs = "--json" in argv or argv[:1] == ["web"]  # whose first line is its address
+    is_read_by_programs = "--json" in argv or argv[:1] == ["web"]  # web prints its URL first
     with redirect_stdout(sys.stderr if is_read_by_programs else sys.stdout):
         for warning in override_warnings(argv):
             print_warning(warning)
@@ -207,7 +206,7 @@ def _run(argv: list[str]) -> int:
 
 
 def _own_help(argv: Sequence[str]) -> str:
-    """Return the help that is asked for, or "" if none is or if tyro writes it."""
+    """Return soundini's custom help text, or "" if no help was requested or tyro generates it."""
     options = set(takewhile("--".__ne__, _with_dashed_files(argv)))
     if options.isdisjoint(_HELP):
         return ""
@@ -228,7 +227,7 @@ def _commands_by_name(union: object) -> dict[str, Any]:
 def _shorten_tyro_error(box: str) -> str:
     """Extract the error from the box that tyro prints, without its help.
 
-    Where the terminal cannot show the lines of a box, there are only a title and a rule above the text.
+    If the terminal cannot show box-drawing characters, there are only a title and a rule above the text.
     """
     lines = [line.strip("\u2502| ") for line in box.splitlines() if line[:1] in ("\u2502", "|")]
     lines = lines or [line.strip() for line in box.splitlines()[2:]]

@@ -10,8 +10,8 @@ from pydantic import ValidationError, validate_call
 
 from soundini.errors import ConfigError
 
-CALLER = 5
-"""The ``stacklevel`` of whoever calls a function that is :func:`checked`."""
+CALLER_STACKLEVEL = 5
+"""The ``stacklevel`` that points at the caller of a function decorated with :func:`checked`."""
 
 
 class EditWarning(UserWarning):

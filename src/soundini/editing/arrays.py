@@ -40,9 +40,9 @@ def chosen_request(
     *,
     has_terms: bool = False,
 ) -> tuple[EditRequest, Message | None]:
-    """Return a request without files that has the models and settings for what was asked.
+    """Return a request without files that has the models and settings for the caller's options.
 
-    The message says why the edit is drawn instead of sampled, if this machine cannot sample.
+    Also return a warning if this machine cannot sample, so that the edit falls back to a drawn effect.
 
     Args:
         recipe: settings, the name of a preset, or None.
@@ -72,7 +72,7 @@ def array_clip(frames: np.ndarray, frame_rate: float, models: str) -> ClipToMask
 
 
 def placed_sound(sound: Sound | None, recipe: Recipe, count: int, frame_rate: float) -> PlacedSound:
-    """Place a sound on the clock of ``count`` frames, as the recipe says."""
+    """Position a sound on the timeline of ``count`` frames, according to the recipe."""
     config = recipe.sound
     used = sound and sound.within(*config.part)
     loudest = full_level(used).loudest if used and config.loudest_at else 0.0

@@ -1,7 +1,7 @@
 """Estimate the time and memory of an edit, and choose settings that fit into the memory.
 
-A *pass* is all the work for one sound, and each of its *stems* shows one of the sound's pictures, such as a sea. The constants
-are processor seconds on a reference machine, which :func:`~soundini.base.pace.slowness` scales to this one.
+A *pass* is all the work for one sound. It has a *stem* for each thing that the sound shows in turn, such as a meadow and then a
+sea. Time constants are CPU seconds on a reference machine; :func:`~soundini.base.pace.slowness` scales them to this machine.
 """
 
 import time
@@ -29,19 +29,19 @@ from soundini.scene.objects.following import FOLLOWING_SECONDS, load_network
 
 _MIB = 2**20
 _FRAME_BYTES = 7.5
-"""Bytes that a native pixel takes while it waits: the source, its original samples, and the edit."""
+"""Bytes per full-resolution pixel of a buffered frame: the RGB source, its original planes, and the edited copy."""
 _CODEC_FRAMES = 40
-"""Frames that the decoder and the encoder hold, at 1.5 bytes a pixel."""
+"""Number of frames that the decoder and the encoder buffer, at 1.5 bytes per pixel."""
 _LIMIT_FRACTION = 0.9
-"""Fraction of ``compute.memory`` that is used."""
+"""Fraction of the limit ``compute.memory`` that an edit may use."""
 _PARSING_SECONDS, _FINE_SECONDS = 0.06, 0.05
-"""For the quick mattes of a frame, and what fine ones add."""
+"""Time per frame for quick mattes, and the additional time for fine mattes."""
 _OBJECT_SECONDS, _ROUGH_SECONDS = 0.1, 0.08
-"""For tracking an object through a frame with SAM, and without it."""
+"""Time per frame to track one object: with SAM, and with the fallback tracker."""
 _LOADING_SECONDS = 6.0
-"""For loading SAM."""
+"""Time to load SAM."""
 _DRAWING_SECONDS, _COMPOSITING_SECONDS = 0.05, 0.22
-"""For drawing an effect into a million pixels, and for compositing samples into as many."""
+"""Time per megapixel to draw an effect, and to composite sampled images."""
 
 
 @dataclass(frozen=True)
@@ -51,7 +51,7 @@ class Cost:
     Args:
         seconds: wall time of drawing and sampling.
         memory: peak in MiB, of the process, or of the GPU if one is used.
-        matte_seconds: what following and fine mattes add to each frame. A rough reading leaves them out.
+        matte_seconds: additional time per frame for object tracking and fine mattes, which a quick dry run skips.
     """
 
     seconds: float
@@ -60,9 +60,9 @@ class Cost:
 
 
 def estimate(edit: FileEdit) -> Cost:
-    """Estimate the time from a few frames, and count the memory.
+    """Estimate the time by timing a few frames, and compute the peak memory.
 
-    The time holds for guided steps. Unguided ones are cheaper, so it is rather too high.
+    All steps are assumed to be guided. Unguided steps are cheaper, so the time tends to be overestimated.
     """
     seconds = _timed_seconds(edit)
     memory = max(
@@ -73,13 +73,13 @@ def estimate(edit: FileEdit) -> Cost:
 
 
 def _matte_seconds(edit: FileEdit) -> float:
-    following = _ROUGH_SECONDS * sum(pass_.mask.follows_objects for pass_ in edit.request.each)
+    tracking = _ROUGH_SECONDS * sum(pass_.mask.follows_objects for pass_ in edit.request.each)
     if edit.followed and load_network():
         surveys = any(pass_.recipe.effect.figures == "followed" for pass_ in edit.passes)
         surveys &= not any(pass_.mask.follows_objects for pass_ in edit.request.each)
-        following = SURVEY_SECONDS if surveys else FOLLOWING_SECONDS * edit.followed
+        tracking = SURVEY_SECONDS if surveys else FOLLOWING_SECONDS * edit.followed
     is_fine = edit.request.recipe.mattes == "fine"
-    return slowness() * (following + is_fine * _FINE_SECONDS) / thread_count()
+    return slowness() * (tracking + is_fine * _FINE_SECONDS) / thread_count()
 
 
 def _timed_seconds(edit: FileEdit) -> float:
@@ -99,10 +99,10 @@ def _timed_seconds(edit: FileEdit) -> float:
 
 
 def rough_seconds(edit: FileEdit, *, is_rough: bool = False) -> float:
-    """Estimate the time of an edit cheaply, or return 0 for large models, of which even one timed step may take long.
+    """Estimate the time of an edit cheaply, or return 0 for large models, where timing even one step may be slow.
 
     Args:
-        is_rough: whether the edit was read roughly, so that its objects have yet to be followed.
+        is_rough: whether the edit was prepared with approximate masks, so that its objects still have to be tracked.
     """
     if edit.steps and edit.pack.name not in LAPTOP_PACKS:
         return 0.0
@@ -123,11 +123,11 @@ def rough_seconds(edit: FileEdit, *, is_rough: bool = False) -> float:
 
 
 def fit_to_memory(pass_: Pass) -> Pass:
-    """Choose settings that fit into the memory, and plan a pass by them.
+    """Choose settings that fit into the memory, and replan the pass with them.
 
-    The ways to compute are tried from the fastest to the leanest. Settings of ``compute`` that are ``auto`` are chosen for the
-    free memory. A limit in ``compute.memory`` also lowers ``compute.chunk``, and then makes windows shorter. The choice takes
-    the place of ``auto`` and of the limit in the recipe, so that the same recipe gives the same bytes on any machine.
+    Configurations are tried from the fastest to the most memory-saving. Settings of ``compute`` that are ``auto`` are chosen to
+    fit the free memory. A limit in ``compute.memory`` also lowers ``compute.chunk``, and then shortens the windows. The chosen
+    values replace ``auto`` and the limit in the recipe, so that the stored recipe gives the same bytes on any machine.
 
     Raises:
         ConfigError: nothing fits into ``compute.memory``.
@@ -158,15 +158,15 @@ def fit_to_memory(pass_: Pass) -> Pass:
 
 
 def _memory_need(pass_: Pass) -> Callable[[Recipe], float]:
-    """Return a function that counts the additional bytes of a pass with some settings."""
+    """Return a function that maps a recipe to the additional bytes that the pass needs with it."""
     height, width = pass_.region.frame_size
     drawing = 0 if pass_.drawing is None else pass_.drawing.bytes
     if pass_.painting is not None:
         drawing = PAINTING_BYTES * height * width
 
     def with_frames(working: int, frames: int) -> float:
-        held = _FRAME_BYTES * max(frames, READ_AHEAD * bool(drawing)) + 1.5 * _CODEC_FRAMES
-        return max(working, drawing) + height * width * held
+        buffered = _FRAME_BYTES * max(frames, READ_AHEAD * bool(drawing)) + 1.5 * _CODEC_FRAMES
+        return max(working, drawing) + height * width * buffered
 
     if pass_.sampler is None:
         return lambda _: with_frames(0, 0)
@@ -179,11 +179,13 @@ def _memory_need(pass_: Pass) -> Callable[[Recipe], float]:
 
 
 def _read(edit: FileEdit, pass_: Pass, frames: range) -> Iterator[Frame]:
-    """Decode some frames, and return them so that their mattes are found as they are taken."""
+    """Decode some frames, and return an iterator that computes their mattes lazily."""
     excerpt = replace(edit, passes=(pass_,)).cut(frames, neighbours=False)
     (excerpt_pass,) = excerpt.passes
-    seen = excerpt_pass.seen([frame.rgb for frame in excerpt.sources()], np.ones(len(frames), bool))
-    return (frame for frame in excerpt_pass.frames(seen) if isinstance(frame, Frame))
+    inputs = excerpt_pass.seen(
+        [frame.rgb for frame in excerpt.sources()], np.ones(len(frames), bool)
+    )
+    return (frame for frame in excerpt_pass.frames(inputs) if isinstance(frame, Frame))
 
 
 def _time_drawing(pass_: Pass, read: Callable[[range], Iterator[Frame]]) -> float:

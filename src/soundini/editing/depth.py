@@ -1,4 +1,4 @@
-"""Order the passes of an edit from the back of the scene to the front, whichever sound was named first.
+"""Order the passes of an edit from the back of the scene to the front, regardless of the order of the sounds.
 
 A *pass* is all the work for one sound. It has a *stem* for each thing that the sound shows, such as a sea, and may draw an
 *overlay*, such as rain.
@@ -15,7 +15,7 @@ from soundini.sound.hearing.table import Look
 
 
 class Depth(IntEnum):
-    """The layers of :mod:`soundini.kit.order`, with the lowest one divided."""
+    """Compositing order. These are the layers of :mod:`soundini.kit.order`, with ``cover`` split into the first five."""
 
     SKY = auto()
     STORM = auto()
@@ -35,7 +35,7 @@ class Layer(NamedTuple):
 
 
 def by_depth(passes: Sequence[Pass]) -> list[Layer]:
-    """Sort the layers of passes from the back to the front. Drawn effects alone keep their order, since they interleave."""
+    """Sort the layers of passes from the back to the front. If all are drawn effects, which interleave, keep their order."""
     layers = [Layer(stem, False) for pass_ in passes for stem in pass_.stems]
     is_ordered = len(layers) == 1 or all(pass_.drawing for pass_ in passes)
     layers += [Layer(pass_, True) for pass_ in passes if pass_.overlay]
@@ -43,7 +43,7 @@ def by_depth(passes: Sequence[Pass]) -> list[Layer]:
 
 
 def _layer_depth(layer: Layer) -> Depth:
-    """Return the depth of a layer. Rain goes beneath another sound's fire, which its grey light would wash out."""
+    """Return the depth of a layer. Rain goes beneath another sound's fire, because its grey light would wash the fire out."""
     pass_ = layer.owner
     if not (layer.is_overlay and pass_.overlay):
         return _pass_depth(pass_)
@@ -68,7 +68,7 @@ def _pass_depth(pass_: Pass) -> Depth:
 
 
 def _surface_depth(look: Look) -> Depth:
-    if look.treatment == "thunderstorm":  # it strikes at once, while another sky still recedes
+    if look.treatment == "thunderstorm":  # strikes while another sky is still fading out
         return Depth.STORM
     return Depth.GROUND if lies(look) and not is_sky(look) else Depth.SKY
 

@@ -15,7 +15,7 @@ from soundini.editing.passes import Pass
 from soundini.editing.plan import PlannedPassage, plan_of
 from soundini.editing.request.edit import EditRequest
 from soundini.editing.request.record import PARSER, Plugin, follower_versions, versions
-from soundini.editing.warnings import UNCHANGED, silences, surprises, warnings_of
+from soundini.editing.warnings import UNCHANGED, silence_warnings, surprises, warnings_of
 from soundini.errors import Message
 from soundini.events import EditDone, EditEvent, FrameDone, MaskMade, MasksReady
 from soundini.media.difference import looks_same
@@ -44,11 +44,11 @@ def run_passes(
     """Edit a stream of frames, ``uint8 [H, W, 3]``. Stop iterating to cancel.
 
     Args:
-        store: remembers finished windows for an edit that is resumed; the frames are the same either way.
+        store: saves finished windows, so that the edit can be resumed. It does not affect the result.
 
     Yields:
         :class:`MasksReady`, then :class:`MaskMade`, :class:`FitStepDone`, :class:`StepDone` and :class:`FrameDone` as they
-        come, then :class:`EditDone` with the figures of the first pass.
+        come, then :class:`EditDone` with the metrics of the first pass.
     """
     first, stems = passes[0], [stem for pass_ in passes for stem in pass_.stems]
     progress = Progress(store, sum(pass_.steps for pass_ in stems))
@@ -68,16 +68,16 @@ def run_passes(
             changes.append(change_in(source, item.edited, mask))
         return item
 
-    *firsts, windows = accumulate((pass_.windows for pass_ in stems), initial=0)
+    *first_windows, windows = accumulate((pass_.windows for pass_ in stems), initial=0)
     stream = _with_mattes(first, frames, np.any([pass_.needs_mattes for pass_ in stems], 0))
     layers = by_depth(passes)
-    *_, measured = (x.owner for x in layers if x.owner in first.stems and not x.is_overlay)
+    *_, measured_stem = (x.owner for x in layers if x.owner in first.stems and not x.is_overlay)
     for pass_, is_overlay in layers:
         if is_overlay:
             stream = pass_.run_overlay(stream)
         else:
-            stream = pass_.run(stream, progress, firsts[stems.index(pass_)])
-            stream = map(measure, stream) if pass_ is measured else stream
+            stream = pass_.run(stream, progress, first_windows[stems.index(pass_)])
+            stream = map(measure, stream) if pass_ is measured_stem else stream
     stream = _blend_dissolves(stream, stems)
     size = first.region.frame_size if first.sampler is None else first.sampler.size
     yield MasksReady(len(first.cues), windows, progress.total, size)
@@ -114,13 +114,13 @@ def _blend_dissolves(stream: Stream, stems: Sequence[Pass]) -> Stream:
 
 
 def _with_mattes(first: Pass, frames: Iterable[np.ndarray], is_wanted: np.ndarray) -> Stream:
-    """Yield the frames with their mattes. Tracked mattes are slow, so each yields an event for progress and cancelling."""
+    """Yield the frames with their mattes. Tracking is slow, so each tracked frame also yields a progress event."""
     is_slow = first.steps and isinstance(first.footage.mattes, FollowedMattes | OutlinedMattes)
     done = count(1)
-    for seen in first.seen(frames, is_wanted):
-        if is_slow and seen.mattes:
+    for analysed in first.seen(frames, is_wanted):
+        if is_slow and analysed.mattes:
             yield MaskMade(next(done), int(is_wanted.sum()), is_following=True)
-        yield Frame(seen.picture, np.empty(0), seen.picture, seen)
+        yield Frame(analysed.picture, np.empty(0), analysed.picture, analysed)
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
@@ -129,12 +129,12 @@ class FileEdit:
 
     Args:
         passes: one for each of ``request.each``.
-        times: start of each frame, seconds from the first; and the end of the last.
+        times: start of each frame in seconds from the first frame, followed by the end of the last frame.
         began: time of the first frame in the video.
         spools: the temporary files that hold the masks until :meth:`close`.
-        side: most pixels of a side of the frames, if they are edited smaller than they are.
-        notes: what was assumed of the inputs, one line each.
-        reading_seconds: wall time of reading the inputs, with the following of objects.
+        side: maximum side length in pixels if the frames are downscaled for editing, or None.
+        notes: assumptions about the inputs, one line each.
+        reading_seconds: wall time of reading the inputs, including object tracking.
     """
 
     request: EditRequest
@@ -155,7 +155,7 @@ class FileEdit:
 
     @property
     def track(self) -> SoundTrack:
-        """The first sound."""
+        """The analysis of the first sound."""
         return self.passes[0].track
 
     @property
@@ -178,7 +178,7 @@ class FileEdit:
 
     @property
     def followed(self) -> int:
-        """The number of sounds for which objects, figures or the ground are followed."""
+        """The number of sounds for which objects, people or the ground are tracked."""
         return sum(
             single.mask.follows_objects
             or pass_.region.chosen == SUBJECT
@@ -189,9 +189,9 @@ class FileEdit:
 
     @property
     def unfollowed(self) -> int:
-        """The frames through which figures and the ground have yet to be followed, each once for every object."""
+        """The number of frames in which people or the ground still have to be tracked, counted once per object."""
         pending = pending_objects(self.passes[0].footage.mattes)
-        # Asking the others would decode all their frames.
+        # Only the first object is looked up in the cache: checking the others would decode all their frames.
         return 0 if not pending or pending[0].is_stored else sum(each.frames for each in pending)
 
     @property
@@ -220,7 +220,7 @@ class FileEdit:
         )
 
     def plan(self, number: int) -> list[PlannedPassage]:
-        """Say what the paper's method will paint for one sound."""
+        """Describe what the paper's method will show in each passage of one sound."""
         return plan_of(self.passes[number])
 
     def plan_lines(self, number: int) -> list[str]:
@@ -229,14 +229,14 @@ class FileEdit:
     def warnings_of(self, number: int) -> list[Message]:
         """Return the warnings of one sound."""
         pass_ = self.passes[number]
-        return [*surprises(pass_, self.request, number), *silences(pass_)]
+        return [*surprises(pass_, self.request, number), *silence_warnings(pass_)]
 
     @property
     def warnings(self) -> tuple[Message, ...]:
         return warnings_of(self.passes, self.request, self.notes)
 
     def sources(self, planes: str | None = None) -> Generator[VideoFrame]:
-        """Read the frames of the video, with their samples in the pixel format ``planes``."""
+        """Read the frames of the video, with their original planes in the pixel format ``planes``."""
         numbers = self.frames
         wanted = set(numbers)
         with open_again(self.info, planes=planes, side=self.side) as reader:

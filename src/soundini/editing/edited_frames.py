@@ -1,4 +1,4 @@
-"""Tell from a sound alone in which frames its edit can be visible, so that only those frames get mattes.
+"""Predict from the sound alone which frames an edit can change, so that only those frames get mattes.
 
 Mattes are slow, and a sound often lasts for only a part of the clip.
 """
@@ -20,7 +20,7 @@ from soundini.sound.track.timeline import FADE, presence
 def find_edited(
     request: EditRequest, pack: Pack, track: SoundTrack, driver: AlignedSound
 ) -> np.ndarray:
-    """Return whether one sound may change each frame. The answer errs towards yes, and is the same for a lower amount.
+    """Return whether a sound may change each frame. This errs towards True, and ignores an ``effect.amount`` below 1.
 
     Args:
         driver: the sound that sets the strength of the edit, usually that of ``track``.
@@ -37,6 +37,6 @@ def find_edited(
     lingers = max([LINGERS, *(x.lingers for x in map(all_effects().get, names) if x)])
     heard = times[is_heard]
     since = heard.searchsorted(times - lingers - LINGERING_FADE)
-    ahead = max(FADE, recipe.sound.transition * ("thunderstorm" in names))  # a storm gathers
+    ahead = max(FADE, recipe.sound.transition * ("thunderstorm" in names))  # storms build up early
     is_near = heard.searchsorted(times + ahead, "right") > since
     return is_near & (presence(driver.during, times, 0) > 0)

@@ -17,7 +17,7 @@ from soundini.config.recipe import Recipe
 from soundini.config.section import settings_from, with_values
 from soundini.config.short_names import EDIT_OPTIONS
 from soundini.config.sound import SoundConfig
-from soundini.editing.arguments import CALLER, EditWarning, checked
+from soundini.editing.arguments import CALLER_STACKLEVEL, EditWarning, checked
 from soundini.editing.arrays import array_clip, chosen_request, placed_sound
 from soundini.editing.edit import run_passes
 from soundini.editing.files import prepare_edit, run_edit
@@ -88,8 +88,8 @@ class EditResult:
     Args:
         frames: in the form in which they were given.
         seconds: wall time of sampling, or else of drawing.
-        temporal: coherence figures, or None for a single frame. They are computed when they are read.
-        losses: the guidance terms at their last step.
+        temporal: temporal consistency, computed lazily; None for a single frame.
+        losses: the values of the guidance terms at the last guided step.
     """
 
     frames: Any
@@ -99,7 +99,7 @@ class EditResult:
 
 
 class SoundEditor:
-    """Edits frames by a sound, inside a mask.
+    """Edits frames inside a mask so that they follow a sound.
 
     Args:
         pack: the models; see :meth:`from_pretrained`.
@@ -144,14 +144,14 @@ class SoundEditor:
         """Load models.
 
         Args:
-            name: ``paper-small`` (the paper's method), ``embedded`` (drawn effects), ``materials`` (the ready ones),
+            name: ``paper-small`` (the paper's method), ``embedded`` (drawn effects), ``materials`` (ready-made),
                 ``paper-cpu`` (new materials), ``paper-256``, ``paper-512``, ``paper-512-uncond``, ``debug`` (tiny and random),
                 or a model pack's folder. Without a name, each edit loads what it needs, and a sound gets the paper's method.
                 If PyTorch or CLIP is missing, that edit is drawn, with a warning.
             device: ``auto``, ``cpu``, ``cuda``, ...
-            dtype: ``auto``, ``float32``, ``float16`` or ``bfloat16``: arithmetic of the diffusion model.
+            dtype: ``auto``, ``float32``, ``float16`` or ``bfloat16``: precision of the diffusion model.
             flow: ``auto``, ``dis`` or ``raft``.
-            sound_encoder: the sound encoder of a pack of the paper; ``auto`` for the first that is installed.
+            sound_encoder: the sound encoder for the paper's method; ``auto`` picks the first that is installed.
             terms: additional guidance terms, see the class.
 
         Raises:
@@ -174,7 +174,7 @@ class SoundEditor:
 
     @property
     def pack(self) -> ModelPack:
-        """The models that sample. Where the embedded ones draw, those are ``paper-small``, which is loaded when first needed."""
+        """The diffusion models. If the editor holds only the embedded models, ``paper-small`` is loaded lazily."""
         is_embedded = self._pack.models == EMBEDDED
         return self._load(SMALL_PACK) if is_embedded else cast("ModelPack", self._pack)
 
@@ -212,7 +212,7 @@ class SoundEditor:
         """Edit a clip; see :meth:`stream` for the arguments.
 
         Returns:
-            The edited frames and the figures of the edit.
+            The edited frames and the metrics of the edit.
         """
         given = {name: value for name, value in locals().items() if name != "self"}
         video = GivenFrames(frames)
@@ -253,24 +253,23 @@ class SoundEditor:
 
         Args:
             frames: RGB, as a list of PIL images, an array or a tensor, of ``uint8`` or floats. Events hold ``uint8 [H, W, 3]``.
-            sound: a file, a :class:`~soundini.Sound`, what soundfile, scipy or torchaudio read, or samples with ``sample_rate``.
-            mask: one image or array for all frames, or one for each. White, 1, and every label or colour are edited. The recipe's
-                ``region`` inverts, dilates, feathers and tracks it. Without one, the effect goes where it belongs.
-                One that is white everywhere means ``whole_frame``, see :func:`soundini.edit_file`.
+            sound: a file, a :class:`~soundini.Sound`, soundfile, scipy or torchaudio output, or samples with ``sample_rate``.
+            mask: one image or array for all frames, or one for each. Areas that are white, 1, labelled or coloured are edited.
+                The recipe's ``region`` inverts, dilates, feathers and tracks the mask. Without a mask, the effect is placed
+                automatically. An all-white mask means ``whole_frame``, see :func:`soundini.edit_file`.
             region: parts of the scene by name instead, such as ``"sky"`` or ``"person,animal"``.
             object: an object to track and edit instead, as in :func:`soundini.edit_file`.
             keep: something to protect from the edit, as in :func:`soundini.edit_file`.
             add: something to add to the region, in the same form as ``keep``.
-            frame_rate: frames a second.
+            frame_rate: frames per second.
             sample_rate: Hz, when ``sound`` is an array.
-            recipe: settings, or the name of a preset; by default that of the models. ``"fast"`` draws, unless the editor was
-                loaded with models that sample.
-            seed: overrides the recipe's.
-            heard_as: what the sound is (``"rain"``), see :attr:`soundini.config.recipe.SoundConfig.heard_as`; overrides the
-                recipe's.
+            recipe: settings, or the name of a preset; by default the models' preset. ``"fast"`` draws an effect, unless the
+                editor was loaded with a diffusion model.
+            seed: overrides the recipe's seed.
+            heard_as: overrides the class of the sound (``"rain"``), see :attr:`soundini.config.recipe.SoundConfig.heard_as`.
             effect: name of the effect to draw, whatever the sound is. Then the sound may be left out.
             text: a material or a description, as in :func:`soundini.edit_file`, for models that can show it.
-            place: where the effect stands; with ``size``, ``times`` and ``during``, as in :func:`soundini.edit_file`.
+            place: position of the effect; with ``size``, ``times`` and ``during``, as in :func:`soundini.edit_file`.
 
         Shape:
             ``frames``: ``[T, H, W, 3]``; ``mask``: ``[H, W]`` or ``[T, H, W]``. Channels may come first or last, also in a sound.
@@ -278,7 +277,7 @@ class SoundEditor:
         Raises:
             MediaError: frames or sound of the wrong kind.
             MaskError: the mask is empty or of another size.
-            ConfigError: ``heard_as`` cannot be read, or names what the models do not know.
+            ConfigError: ``heard_as`` cannot be parsed, or names a class that the models do not know.
         """
         given = dict(locals())
         mask_request = settings_from({name: given[name] for name in _MASK_ARGUMENTS}, MaskRequest)
@@ -333,9 +332,9 @@ class SoundEditor:
 
         Args:
             sound: as in :meth:`stream`.
-            frame_rate: frames a second.
+            frame_rate: frames per second.
             sample_rate: Hz, when ``sound`` is an array.
-            recipe: settings, or the name of a preset. They say how the level follows the sound.
+            recipe: settings, or the name of a preset. They control how the level follows the loudness.
 
         Returns:
             The share of each class, the likeliest first (empty if the models have no classes), and the level of the effect at
@@ -354,9 +353,9 @@ class SoundEditor:
         return track.mean_predicted, aligned.strength()[1]
 
     def describe(self, sound: SoundLike, *, sample_rate: int | None = None) -> str:
-        """Say in words what would suit a sound, such as "a pond with lily pads" for frogs: a prompt for other models.
+        """Return a text prompt that suits a sound, for use with other models: "a pond with lily pads" for frogs.
 
-        The text is empty for speech and silence, and if the models have no words.
+        The text is empty for speech and silence, and if the models have no descriptions.
         """
         return hear(as_sound(sound, sample_rate), self._pack.listener, SoundConfig()).phrase
 
@@ -422,28 +421,28 @@ def edit_file(
 ) -> Path:
     """Edit a video file, as ``soundini edit`` does.
 
-    A sound gets the paper's method, unless a preset, a recipe, models, an effect or a ready material is named. If PyTorch or
-    CLIP is missing, such an edit is drawn, with a warning.
+    The paper's method is the default, unless a preset, a recipe, models, an effect or a ready-made material is named. If PyTorch
+    or CLIP is missing, the default falls back to a drawn effect, with a warning.
 
-    Give one of ``mask``, ``box``, ``ellipse``, ``polygon``, ``region``, ``object`` and ``whole_frame``, or none: the effect
-    goes where it belongs in the scene. What the command prints as a warning goes to :func:`warnings.warn`.
+    Give at most one of ``mask``, ``box``, ``ellipse``, ``polygon``, ``region``, ``object`` and ``whole_frame``. Without any, the
+    effect is placed automatically. The command's warnings go to :func:`warnings.warn`.
 
     Args:
-        video: any video that FFmpeg reads, or a photograph, which becomes a film as long as the sound.
+        video: any video that FFmpeg reads, or a photograph, which becomes a video as long as the sound.
         sound: an audio file, a video with an audio track, or ``"self"`` for the video's own.
-        output: the MP4 to write; None where only ``layer`` is wanted.
-        layer: where the effect is written by itself, on a transparent ground; laid over the source it gives the edit: a ``.mov``
+        output: the MP4 to write; None if only ``layer`` is wanted.
+        layer: where to write the effect alone, with an alpha channel; over the source it reproduces the edit. Either a ``.mov``
             (ProRes 4444), a ``.webm`` (VP9) or a folder of PNGs.
         mask: a still image, a video or a folder of images, white = edit; or stills by their frame, ``{0: "a.png", 48: "b.png"}``.
         box: x, y, width and height in pixels, or in fractions of the frame.
         ellipse: centre x, centre y, radius x, radius y.
         polygon: x1, y1, x2, y2, ...
-        whole_frame: edit everything. If frames are sampled, the subject stays, and all else becomes the sound's world.
+        whole_frame: edit everything. If frames are sampled, the subject stays and its surroundings are replaced.
         region: parts of the scene by name: ``"sky"``, ``"ground"``, ``"water"``, ``"plants"``, ``"building"``, ``"mountain"``,
             ``"person"``, ``"animal"``, ``"vehicle"``; several in a list, or joined by commas.
         object: an object to track through its shot: a point ``(x, y)`` or a box ``(x, y, width, height)`` on the first
-            frame, ``"0.4,0.6@2s"`` at a time, ``"not:0.4,0.3"`` to take away, or ``"subject"``; several in a list.
-        keep: something to protect, which stays in front of the edit and is only lit by it: an object as ``object`` takes it,
+            frame, ``"0.4,0.6@2s"`` at a time, ``"not:0.4,0.3"`` to exclude a point, or ``"subject"``; several in a list.
+        keep: something to protect, which stays in front of the edit and is only lit by it: an object given as for ``object``,
             parts of the scene such as ``"animal"``, or a mask file; several in a list.
         add: something to add to the region, in the same form as ``keep``.
         start: where the edit begins: a frame as an ``int`` (48), seconds as a ``float`` (2.0), or either as text
@@ -455,28 +454,28 @@ def edit_file(
         seed: overrides the settings' seed, 0 or more.
         amount: how much of the effect there is: 0.5 is half the flames; overrides ``effect.amount``.
         strength: the noise level at which sampling starts, from 0 to 1, as in diffusers; overrides ``sampling.start``.
-        heard_as: what the sound is (``"rain"``), overrides ``sound.heard_as``.
+        heard_as: the class of the sound (``"rain"``); overrides ``sound.heard_as``.
         effect: name of the effect to draw, whatever the sound is; ``soundini effects`` lists them. Then ``sound`` is optional.
         text: a material that ``soundini effects`` lists, or a description, which needs CLIP. Then ``sound`` is optional.
-        place: where a fire, an explosion or a bolt stands: ``(x, y)`` in fractions of the frame, or ``(x, y, moment)`` with a
-            moment like ``start``. It stays with the scene. Overrides ``effect.place``, whose text it takes too.
+        place: position of a fire, an explosion or a bolt: ``(x, y)`` in fractions of the frame, or ``(x, y, moment)`` with a
+            moment like ``start``. It is anchored to the scene. Overrides ``effect.place``, and accepts that setting's syntax.
         size: factor on the size of the effect; overrides ``effect.settings.size``.
-        times: seconds of the video at which the effect hits, in place of the hits or beats that are heard; ``[]`` for no hit.
+        times: seconds of the video at which the effect hits, instead of the detected onsets or beats; ``[]`` for none.
             Overrides ``sound.times``.
-        during: seconds of the video in which the effect and its sound are there: ``(0, 3)``, ``[(0, 3), (5, 8)]`` or
+        during: seconds of the video in which the effect and its sound are active: ``(0, 3)``, ``[(0, 3), (5, 8)]`` or
             ``"0s-3s"``. Overrides ``sound.during``.
-        driven_by: another sound, which says how strong the effect is while ``sound`` says what it is.
+        driven_by: a second sound that sets the strength of the effect, while ``sound`` chooses what is shown.
         models: the name or the folder of a pack. By default, ``"paper-small"`` runs the paper's method, ``"embedded"`` draws
             effects, ``"materials"`` paints ready materials, and ``"paper-cpu"`` samples others.
         prior: another diffusion model: a folder, ``"owner/model"`` that was fetched from the Hub, or a :class:`~soundini.Prior`.
-            Like ``encoder`` and ``terms``, it asks for the paper's method. A recipe cannot store a Python object. Stable
+            Like ``encoder`` and ``terms``, it implies the paper's method. A recipe cannot store a Python object. Stable
             Diffusion has never run with real weights.
-        listener: a CLAP model that replaces the ear, as a folder or a name on the Hub. CLAP has only run with random weights.
+        listener: a CLAP model as the sound classifier: a folder or a name on the Hub. CLAP has only run with random weights.
         encoder: a :class:`~soundini.models.joint.protocol.JointSpace` in place of CLIP and its phrases.
         terms: additional guidance terms, as for :class:`SoundEditor`.
-        also: more sounds, each in its place: ``[{"sound": "rain.wav", "region": "ground"}]``. Their depth in the scene
-            orders them. Each takes its own ``driven_by``, ``amount``, ``heard_as``, ``effect``, ``text``, ``place``,
-            ``size``, ``times``, ``during`` and one way to say where.
+        also: more sounds, each with its region: ``[{"sound": "rain.wav", "region": "ground"}]``. They are composited by their
+            depth in the scene. Each takes its own ``driven_by``, ``amount``, ``heard_as``, ``effect``, ``text``, ``place``,
+            ``size``, ``times``, ``during`` and one of the region arguments.
 
     Returns:
         The path of the recipe, which is written next to the output.
@@ -532,16 +531,16 @@ def edit_file(
     loaded: list[LoadedSound] = []
     request = choose_ways(request, any_models=begin.any_models, loaded=loaded)
     if begin.fallback:
-        warnings.warn(str(begin.fallback), EditWarning, stacklevel=CALLER)
+        warnings.warn(str(begin.fallback), EditWarning, stacklevel=CALLER_STACKLEVEL)
     pack = load_with_objects(request, None if is_named else prior, encoder) if has_objects else None
     for event in run_edit(prepare_edit(request, pack, tuple(terms), Reading(sounds=loaded))):
         for note in event.warnings if isinstance(event, FileDone) else ():
-            warnings.warn(str(note), EditWarning, stacklevel=CALLER)
+            warnings.warn(str(note), EditWarning, stacklevel=CALLER_STACKLEVEL)
     return sidecar_path(request.output)
 
 
 def _settings_in(given: Mapping[str, Any]) -> dict[str, Any]:
-    """Return those of some arguments that are short names of settings, by their dotted names."""
+    """Pick the arguments that are short for settings, and return them under the settings' dotted names."""
     return {
         EDIT_OPTIONS[name]: v for name, v in given.items() if name in EDIT_OPTIONS and v is not None
     }
@@ -555,7 +554,7 @@ def _added_sound(
     mask: str | Path | Mapping[int, str | Path] | None = None,
     **others: Any,
 ) -> AddedSound:
-    """Return a sound and its place from the arguments of :func:`edit_file`."""
+    """Build a sound with its mask and settings from the arguments of :func:`edit_file`."""
     paths = [] if mask is None else [mask]
     if isinstance(mask, Mapping):
         paths = [f"{frame}={path}" for frame, path in mask.items()]
@@ -569,7 +568,7 @@ def _added_sound(
 
 
 def _moment_as_text(bound: int | float | str | None) -> str | None:
-    """Write a frame or a time as text: ``48``, ``2.0s``."""
+    """Format a frame or a time as text: ``48``, ``2.0s``."""
     if isinstance(bound, float):
         return f"{bound:.6f}".rstrip("0").rstrip(".") + "s"
     return None if bound is None else str(bound)

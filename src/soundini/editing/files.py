@@ -68,7 +68,7 @@ def preparing_edit(
 
     Args:
         new_folder: whether the folder of the output may be missing, because it is created before the edit runs.
-        decided: what a job holds about each of its sounds.
+        decided: for each sound, the classes and regions that a resumed job has stored.
     """
     check_outputs(request, new_folder=new_folder)
 
@@ -91,8 +91,8 @@ def run_edit(
     Stop iterating to cancel; no partial file remains.
 
     Args:
-        store: remembers finished windows, so that the edit can be resumed.
-        token: names the unfinished output; a resumed edit replaces the one that a killed process left.
+        store: saves finished windows, so that the edit can be resumed.
+        token: part of the temporary output's name, so that a resumed edit overwrites the file that a killed process left.
 
     Yields:
         The events of :func:`soundini.editing.edit.run_passes`, then :class:`soundini.events.FileDone`.
@@ -101,7 +101,7 @@ def run_edit(
     began = time.perf_counter()
     end: EditDone | None = None
     waiting: deque[VideoFrame] = deque()
-    """Frames that are not written yet; unchanged pixels are copied from their own planes."""
+    """Source frames that are not written yet. The writer copies unchanged pixels from their original planes."""
     with ExitStack() as stack:
         stack.callback(edit.close)
         pixels = kept_format(edit.info, request.recipe.output.pixel_format)

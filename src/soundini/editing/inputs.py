@@ -1,4 +1,4 @@
-"""Read and check the inputs of an edit, hear its sounds, make its masks, and plan its passes.
+"""Read and check the inputs of an edit, classify its sounds, make its masks, and plan its passes.
 
 A *pass* is all the work for one sound. Nothing is drawn, sampled or written here. Functions whose names end in *-ing* are
 generators: they yield progress, return their result, and are cancelled by no longer iterating.
@@ -20,7 +20,7 @@ from soundini.editing.edited_frames import find_edited
 from soundini.editing.masks.given import GivenMasks
 from soundini.editing.masks.requested import MaskMaker
 from soundini.editing.passes import Pass, plan_pass, track_of
-from soundini.editing.regions import RegionSource, has_world, only_burns
+from soundini.editing.regions import RegionSource, has_world, shows_only_flames
 from soundini.editing.request.edit import SELF, EditRequest, MaskRequest, way_of
 from soundini.editing.request.encoder import with_encoder
 from soundini.editing.request.mattes import chosen_mattes, with_mattes
@@ -29,8 +29,8 @@ from soundini.editing.request.paths import keyed_path
 from soundini.editing.request.unread import refuse_unread
 from soundini.editing.sounds import LoadedSound, load_sounds, sound_notes, span_of
 from soundini.editing.source import open_source
-from soundini.editing.stems import choosing_stems, dividing, has_stems, heard_in_stems
-from soundini.editing.warnings import misses
+from soundini.editing.stems import choosing_stems, dividing, has_stems, prepare_for_stems
+from soundini.editing.warnings import timing_warnings
 from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import Message, SoundiniError
 from soundini.events import MaskMade
@@ -69,16 +69,16 @@ _WITHOUT_SAM = Message(
 
 @dataclass(frozen=True)
 class Reading:
-    """How a video is read for a preview. By default, all of the part is read in its full size.
+    """Options for reading a video, mainly for previews. By default, the whole edited range is read at full size.
 
     Args:
-        excerpt: the frames to read. Sounds stay where they are in the whole part.
-        side: most pixels of a side of the frames that are edited.
-        known: footage that was read before, which is added to. Its files must not change.
-        is_rough: see :class:`~soundini.scene.masks.clip.ClipToMask`.
-        is_whole: whether all frames get their exact masks at once, also where no sound is heard: for an edit that will be
-            planned again with other sounds.
-        sounds: the sounds of the whole part, if they are loaded already.
+        excerpt: the frames to read. Sounds keep the timing that they have in the whole range.
+        side: maximum side length in pixels; larger frames are downscaled.
+        known: a cache of analysed footage, which is updated in place. The video files must not change.
+        is_rough: whether to make approximate masks, with quick mattes and no tracking network.
+        is_whole: whether to compute exact masks for all frames up front, including silent ones, so that the edit can be
+            replanned with other sounds.
+        sounds: the sounds of the whole range, if they are loaded already.
     """
 
     excerpt: range | None = None
@@ -90,7 +90,7 @@ class Reading:
 
 
 def check_names(request: EditRequest, clip: ClipToMask) -> None:
-    """Refuse regions, masks, effects and kinds of sound that do not exist or cannot be read. No model is loaded."""
+    """Raise an error for unknown or malformed regions, masks, effects and sound classes. No model is loaded."""
     refuse_unread(request)
     has_table = request.models in (EMBEDDED, READY_PACK, *LAPTOP_PACKS) and not request.listener
     for single in request.each:
@@ -115,7 +115,7 @@ def reading_edit(
     """Read and check the inputs of an edit. Stop iterating to cancel.
 
     Args:
-        load: loads the models, once the inputs are found good.
+        load: loads the models. It is called only after the inputs are validated.
 
     Yields:
         :class:`~soundini.events.MaskMade` for each frame: tracking a mask takes longer than decoding.
@@ -169,18 +169,18 @@ def planning(
     *,
     is_whole: bool = False,
 ) -> Generator[MaskMade, None, tuple[EditRequest, list[Pass]]]:
-    """Choose the mattes, make the masks of each sound, and plan its pass. The frames are those of a file or of an array.
+    """Choose the mattes, make the masks of each sound, and plan its pass. This serves both files and arrays.
 
     Args:
-        array: masks in place of those of the request.
-        decided: what a job holds about each sound. That sound is not heard again, and keeps its region.
+        array: masks to use instead of the request's.
+        decided: for each sound, the classes and regions that a resumed job has stored. They are reused.
         is_whole: see :class:`Reading`.
 
     Returns:
         The request with the mattes and the sound encoder that were chosen, and the passes.
     """
     decided = decided or [None] * len(sounds)
-    # Holding the network keeps it loaded for all that is followed.
+    # This reference keeps the tracking network loaded for all objects.
     network = load_network(request.recipe.compute.device)
     footage = yield from clip.reading()
     tracks = _hear(request, sounds, decided, footage, load)
@@ -209,7 +209,7 @@ def planning(
     ):
         recipe = single.recipe
         inherited = [text for text in single.mask.keep if text not in own_mask.keep]
-        outlines = not only_burns(single, pack, track)
+        outlines = not shows_only_flames(single, pack, track)
         maker = MaskMaker(
             clip, recipe, notes, corrections, outlines, recipe.samples_frames and not is_whole
         )
@@ -228,7 +228,7 @@ def planning(
             quiet = (
                 None if sound.driver else quiet_opening(track.aligned, is_own=single.sound == SELF)
             )
-            notes += filter(None, (quiet, *misses(pass_)))
+            notes += filter(None, (quiet, *timing_warnings(pass_)))
     del network
     return request, passes
 
@@ -240,12 +240,12 @@ def _hear(
     footage: Footage,
     load: Callable[[], Pack],
 ) -> list[SoundTrack]:
-    """Return the track of each sound along the frames. A sound that was heard before is not heard again."""
+    """Classify each sound at every frame, reusing earlier results."""
     tracks = []
     for single, sound, stored in zip(request.each, sounds, decided, strict=True):
         with _naming_sound(single, request):
             track = track_of(load(), single.recipe, sound.along(footage.times), stored, sound.track)
-        tracks.append(heard_in_stems(track, single.recipe))
+        tracks.append(prepare_for_stems(track, single.recipe))
     return tracks
 
 
@@ -279,14 +279,14 @@ def _preparing_mattes(
     *,
     covers_ground: bool,
 ) -> Generator[MaskMade]:
-    """Give a clip the sources of mattes that its sounds need."""
+    """Attach to a clip the matte sources that its sounds need."""
     pairs = list(zip(request.each, tracks, strict=True))
-    yield from _refining(
+    yield from _refining_mattes(
         request,
         clip,
         with_things=any(effect.spot for pair in pairs for effect in _effects(*pair)),
         with_boards=covers_ground or any(map(_lies_on_ground, tracks)),
-        has_cast=all(x.mask.whole_frame and has_world(pack, x.recipe, track) for x, track in pairs),
+        is_world=all(x.mask.whole_frame and has_world(pack, x.recipe, track) for x, track in pairs),
     )
     if covers_ground:
         yield from clip.segment_ground(request.recipe)
@@ -304,7 +304,7 @@ def _in_excerpt(request: EditRequest, clip: ClipToMask) -> MaskRequest:
 
 @contextmanager
 def _naming_sound(single: EditRequest, request: EditRequest) -> Iterator[None]:
-    """Add to an error which of the sounds of a request it is about."""
+    """Annotate errors with the sound that caused them."""
     try:
         yield
     except SoundiniError as error:
@@ -318,20 +318,20 @@ def _naming_sound(single: EditRequest, request: EditRequest) -> Iterator[None]:
 def making_masks(
     request: EditRequest, source: Video | ClipToMask, notes: list[Message], side: int | None = None
 ) -> Generator[MaskMade, None, tuple[ClipToMask, Iterator[np.ndarray]]]:
-    """Return what the first sound of a request edits in each frame, and read no sound. A video has to stay open.
+    """Return the masks of a request's first sound, without reading any audio. A video must stay open while they are read.
 
     Args:
-        side: most pixels of a side of the masks of a video.
+        side: maximum side length of a video's masks, in pixels.
     """
     clip = clip_of(request, source, Reading(side=side)) if isinstance(source, Video) else source
     (maker := MaskMaker(clip, request.recipe, notes)).check(request.mask)
-    yield from _refining(request, clip)
+    yield from _refining_mattes(request, clip)
     masks = yield from maker.making(request.mask)
     return clip, masks.edited()
 
 
 def clip_of(request: EditRequest, video: Video, reading: Reading) -> ClipToMask:
-    """Describe the frames that are read. The masks of a photograph refer to the size at which it was taken."""
+    """Describe the frames to read. For a photograph, mask coordinates refer to its original size."""
     info, excerpt = video.info, reading.excerpt
     part = key_of(video, request.start, request.end)[1:]
     first, stop = part if excerpt is None else (excerpt.start, excerpt.stop)
@@ -354,7 +354,7 @@ def clip_of(request: EditRequest, video: Video, reading: Reading) -> ClipToMask:
 
 
 def _covers_ground(request: EditRequest, track: SoundTrack) -> bool:
-    """Return whether a sound brings a drawn sea or the like."""
+    """Return whether a sound gets a drawn effect that covers the ground, such as a sea."""
     if request.models != EMBEDDED and way_of(request.recipe, request.models) != "effect":
         return False
     return any("ground" in effect.needs for effect in _effects(request, track))
@@ -371,19 +371,19 @@ def _effects(request: EditRequest, track: SoundTrack) -> list[Effect]:
     return list(filter(None, map(all_effects().get, names)))
 
 
-def _refining(
+def _refining_mattes(
     request: EditRequest,
     clip: ClipToMask,
     *,
     with_things: bool = False,
     with_boards: bool = False,
-    has_cast: bool = False,
+    is_world: bool = False,
 ) -> Generator[MaskMade]:
-    """Give a clip its fine mattes and its followed figures. An edit of one object needs only its own matte.
+    """Attach fine mattes and tracked figures (people, animals) to a clip. An edit of a single object tracks no figures.
 
     Args:
         with_things, with_boards: see :func:`follow_figures`.
-        has_cast: whether the edit replaces all but its subject, and so chooses by itself which figures to follow.
+        is_world: whether the edit replaces everything except its subject, and so selects the figures to track itself.
     """
     if clip.is_rough:
         return
@@ -391,7 +391,7 @@ def _refining(
         plain = yield from clip.reading()
         video = None if clip.video is None else clip.video.info.path
         clip.reader.footage = replace(plain, mattes=FineMattes(plain, video))
-    if _follows_figures(request) and not has_cast:
+    if _follows_figures(request) and not is_world:
         yield from clip.reading()
         follow_figures(
             clip.reader,
@@ -406,7 +406,7 @@ def _follows_figures(request: EditRequest) -> bool:
 
 
 def _video_notes(request: EditRequest, info: VideoInfo) -> Iterator[Message]:
-    """Say what may look different from what the user expects."""
+    """Warn about properties of the video that the output does not preserve, such as interlacing."""
     yield from input_notes(request.video)
     if info.is_spherical:
         yield Message(

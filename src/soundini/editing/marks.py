@@ -1,4 +1,4 @@
-"""Tell where and when the effects of a prepared edit are, so that a program can show handles for them.
+"""Report the positions and times of a prepared edit's effects, so that a user interface can show handles for them.
 
 The web app uses this for the markers on its timeline, and for the handle by which a fire is dragged.
 """
@@ -14,17 +14,17 @@ from soundini.errors import ConfigError
 from soundini.rendering.cues.onsets import onsets_along
 from soundini.sound.track.align import AlignedSound
 
-DIGITS = 3
+TIME_DECIMALS = 3
 """Times are rounded to milliseconds."""
 
 
 @dataclass(frozen=True)
 class Markers:
-    """The hits or beats of a sound within the edited part, in seconds of the video.
+    """The onsets or beats of a sound within the edited range, in seconds of the video.
 
     Args:
-        detected: those that the edit follows if ``sound.times`` is ``auto``.
-        used: those that it follows now. Times that would flash too fast are left out.
+        detected: the times that the edit uses if ``sound.times`` is ``auto``.
+        used: the times that it uses with the current settings. Times that would flash too fast are left out.
     """
 
     detected: tuple[float, ...]
@@ -33,13 +33,13 @@ class Markers:
 
 @dataclass(frozen=True)
 class Handle:
-    """Where an effect stands in one frame, in fractions of its width and height. It may be outside the frame.
+    """The position of an effect in one frame, in fractions of the frame's width and height. It may be outside the frame.
 
     Args:
         x: with ``y``, the point that ``effect.place`` moves.
         box: left, top, right and bottom of the effect at its full amount, roughly.
         size: its setting ``size``, with which the box grows around the point; None if it has no such setting.
-        shot: the frames between two cuts, for which a point holds.
+        shot: the frames of the shot. A position applies to one shot.
         other_places: ``effect.place`` without the points of this shot.
     """
 
@@ -59,36 +59,36 @@ class Handle:
 
 
 def markers_of(edit: FileEdit, sound: int = 0) -> Markers | None:
-    """Return the times that ``sound.times`` replaces, or None if the effect follows neither hits nor beats.
+    """Return the times that ``sound.times`` replaces, or None if the effect follows neither onsets nor beats.
 
     Args:
-        edit: as it was prepared, not a cut of it.
-        sound: its number in the edit, from 0.
+        edit: the whole prepared edit, not an excerpt from :meth:`FileEdit.cut`.
+        sound: index of the sound in the edit.
     """
     pass_ = edit.passes[sound]
     effects = pass_.effects
 
-    def found(driver: AlignedSound) -> tuple[float, ...]:
+    def onsets_of(driver: AlignedSound) -> tuple[float, ...]:
         onsets = onsets_along(driver, pass_.cues.times, effects, pass_.recipe)
-        return () if onsets is None else tuple(onsets.round(DIGITS).tolist())
+        return () if onsets is None else tuple(onsets.round(TIME_DECIMALS).tolist())
 
     if not pass_.follows_times:
         return None
-    used = found(pass_.driver)
+    used = onsets_of(pass_.driver)
     if pass_.driver.given_times is None:
         return Markers(used, used)
     config = pass_.driver.config.model_copy(update={"times": DETECTED})
-    return Markers(found(replace(pass_.driver, config=config)), used)
+    return Markers(onsets_of(replace(pass_.driver, config=config)), used)
 
 
 def handle_of(edit: FileEdit, frame: int, sound: int = 0) -> Handle | None:
-    """Return where the effect stands in a frame of the video, or None if ``effect.place`` cannot move it.
+    """Return the position of the effect in a frame of the video, or None if ``effect.place`` cannot move it.
 
-    The frame is decoded and parsed. Of several effects of a sound, the strongest one with a place counts.
+    This decodes and segments the frame. If the sound has several movable effects, the strongest is used.
 
     Args:
-        edit: as it was prepared, not a cut of it.
-        sound: its number in the edit, from 0.
+        edit: the whole prepared edit, not an excerpt from :meth:`FileEdit.cut`.
+        sound: index of the sound in the edit.
 
     Raises:
         ConfigError: the frame is not in the edited part.
@@ -107,14 +107,16 @@ def handle_of(edit: FileEdit, frame: int, sound: int = 0) -> Handle | None:
     row = frames.index(frame)
     excerpt = edit.cut([row], neighbours=False)
     with closing(excerpt.sources()) as sources:
-        (seen,) = excerpt.passes[0].seen([next(sources).rgb], np.ones(1, bool))
+        (parsed,) = excerpt.passes[0].seen([next(sources).rgb], np.ones(1, bool))
     cue, placement = pass_.cues[[row]], pass_.placements.of_frame(frame)
     shares = dict(zip(cue.names, cue.shares[0].tolist(), strict=True))
     effect = max(
         (each for each in pass_.effects if each.spot), key=lambda each: shares.get(each.name, 0)
     )
     if not (
-        sites := placement.find_sites(effect, seen, frame, int(cue.strikes[0]), int(cue.onsets[0]))
+        sites := placement.find_sites(
+            effect, parsed, frame, int(cue.strikes[0]), int(cue.onsets[0])
+        )
     ):
         return None
     shot = placement.frames

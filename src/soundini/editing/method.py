@@ -21,7 +21,7 @@ PassMethod = Literal["drawn", "painted", "sampled"]
 NO_MATERIALS = ("fire", "explosion", "thunderstorm")
 """Effects that no tiled material can show."""
 MAX_UNDRAWN_SHARE = 0.25
-"""Share of a sound that may have no effect when the sound is drawn as one of those."""
+"""A sound is drawn as one of these effects only if less than this fraction of it lacks a drawn effect."""
 
 
 def choose_method(
@@ -32,7 +32,7 @@ def choose_method(
     Args:
         pack: the models. If they were loaded without a diffusion prior, nothing is sampled.
         has_terms: whether the user gives guidance terms.
-        is_object: whether the region is a followed object.
+        is_object: whether the region is a tracked object.
 
     Raises:
         ConfigError: drawing is asked for, and the models know no effect.
@@ -54,7 +54,7 @@ def choose_method(
     may_sample = pack.has_prior and is_asked
     if may_sample and _can_sample(pack, recipe, track):
         is_tiled = pack.samples_materials and not is_object and not has_terms
-        return "drawn" if is_tiled and _is_no_material(recipe, track) else "sampled"
+        return "drawn" if is_tiled and _is_untileable(recipe, track) else "sampled"
     if not is_asked and all_effects().keys().isdisjoint(track.chosen_effects.names):
         raise ConfigError(
             "these models know no effect that can be drawn; use {option}, or another method",
@@ -63,7 +63,7 @@ def choose_method(
     return "drawn"
 
 
-def _is_no_material(recipe: Recipe, track: SoundTrack) -> bool:
+def _is_untileable(recipe: Recipe, track: SoundTrack) -> bool:
     """Return whether a sound is mostly one of :data:`NO_MATERIALS`, so that a pack for materials has to draw it."""
     if recipe.sound.passages != "all" or recipe.guidance.words:
         return False

@@ -25,7 +25,7 @@ def load_models(request: EditRequest, encoder: object = None) -> Pack:
     """Load the models of an edit. Drawing with the embedded ones needs no torch, nor do ready materials.
 
     Args:
-        encoder: a program's own joint space. ``paper-small`` then needs no CLIP.
+        encoder: a joint space supplied by the caller. ``paper-small`` then needs no CLIP.
     """
     own = load_listener(request.models, request.listener) if request.listener else None
     pack = _load_pack(request, encoder)
@@ -41,7 +41,7 @@ def _load_pack(request: EditRequest, joint: object) -> Pack:
         return ReadyPack() if models == READY_PACK else embedded_pack()
     is_folder = models not in (*PRESET_PACKS, EMBEDDED, "debug")
     if is_folder and not _samples(request) and not ((folder := find_pack(models)) / JOINT).is_dir():
-        return Pack(read_config(folder)["name"], folder)  # it only lends its parser
+        return Pack(read_config(folder)["name"], folder)  # only its scene parser is used
     with needing_torch(), no_collection():
         from soundini.models.arithmetic import check_sampling, pick_dtype
         from soundini.models.compute import pick_device
@@ -70,7 +70,7 @@ def _load_pack(request: EditRequest, joint: object) -> Pack:
 
 
 def load_with_objects(request: EditRequest, prior: object, encoder: object) -> Pack:
-    """Load the models of an edit that samples, with a program's own prior and encoder where they are not None."""
+    """Load the models of an edit that samples, with the caller's prior and encoder objects unless they are None."""
     with needing_torch():
         from soundini.sampling.packs import with_encoder_object, with_prior_object
 
@@ -94,14 +94,14 @@ def load_listener(models: str, own: str = "") -> Listener | None:
 
 @lru_cache(maxsize=1)
 def _clap(folder: Path) -> Listener:
-    """Load CLAP. It is cached, because an edit listens once to choose its models, and again for its frames."""
+    """Load CLAP. It is cached, because an edit classifies its sound twice: to choose its models, and per frame."""
     from soundini.sound.hearing.clap import ClapListener
 
     return ClapListener(folder, variant_in(folder))
 
 
 def suffices(pack: Pack, request: EditRequest) -> bool:
-    """Return whether a pack that was loaded for the same models can do an edit."""
+    """Return whether an already loaded pack can run an edit. A pack that was loaded without its prior cannot sample."""
     return not _samples(request) or pack.has_prior or isinstance(pack, ReadyPack)
 
 
@@ -110,7 +110,7 @@ def _samples(request: EditRequest) -> bool:
 
 
 def weight_hashes(pack: Pack, *recipes: Recipe) -> dict[str, str]:
-    """Return the sha256 of each file of weights that some recipes use, or of all the pack's files without any."""
+    """Return the sha256 of each weight file that the recipes use. Without recipes, hash all of the pack's files."""
     files = {} if recipes else pack.weight_files()
     for recipe in recipes:
         pack = pack.with_sound_encoder(recipe.joint.sound_encoder)
@@ -139,7 +139,7 @@ class ModelCache:
         self._packs: dict[tuple[str, str, str, ComputeConfig, JointConfig], Pack] = {}
 
     def open(self, request: EditRequest) -> Pack:
-        # neither the memory bound nor the chunk changes what is loaded
+        # neither the memory limit nor the chunk size affects what is loaded
         compute = request.recipe.compute.model_copy(update={"memory": "", "chunk": 0})
         key = request.models, request.prior, request.listener, compute, request.recipe.joint
         pack = self._packs.get(key)

@@ -1,7 +1,7 @@
 """Choose and mix the audio of an edited video.
 
 The *guide* is the mix of the sounds that the user gave for the edit. A *driver* is an optional second sound that only sets how
-strong an effect is. By default, the guide is laid under the video's own audio.
+strong an effect is. By default, the guide is mixed with the video's own audio.
 """
 
 from collections.abc import Iterator
@@ -13,7 +13,7 @@ import numpy as np
 from soundini.editing.edit import FileEdit
 from soundini.editing.passes import Pass
 from soundini.editing.request.edit import NO_SOUND, SELF, EditRequest
-from soundini.editing.sounds import SAME_LENGTH, are_one_recording
+from soundini.editing.sounds import LENGTH_TOLERANCE_SECONDS, are_one_recording
 from soundini.errors import MediaError, Message
 from soundini.media.output_sound import AudioMode, mixed, only_guide, pauses_of
 from soundini.media.sound import Sound, fit_sound, resample
@@ -24,21 +24,21 @@ from soundini.sound.track.ducking import ducked, talk_of
 from soundini.sound.track.onsets import least_strength
 
 SYNC_SECONDS = 1e-3
-"""Seconds by which a sound may be moved and still be in its place."""
-_MUTED = 1e-6
-"""Least volume of the video's own sound. At 0 it would be a pause, which the source fills."""
+"""Maximum offset at which the video's own sound is still treated as unmoved."""
+_MIN_GAIN = 1e-6
+"""Minimum gain of the video's own sound. Exact silence would be taken for a pause, in which the original audio plays."""
 _MATCH_RATE, _MATCH_SECONDS = 16_000, 20
-_MATCH_DEVIATIONS = 15
-"""Standard deviations of their correlation from which one sound is in another. Unrelated ones reach about 6."""
+_MIN_MATCH_SIGMAS = 15
+"""Minimum correlation peak, in standard deviations, for one sound to contain another. Unrelated sounds reach about 6."""
 
 
 class WrittenSound(NamedTuple):
-    """What an output plays.
+    """The audio of an output video.
 
     Attributes:
         guide: the sounds of its effects.
         track: the audio track of the source, or 0 for the default one.
-        pauses: if the guide holds a changed copy of the source's audio, the spans in which the original plays, ``[N, 2]``.
+        pauses: if the guide contains a modified copy of the source's audio, the spans in which the original plays, ``[N, 2]``.
     """
 
     mode: AudioMode
@@ -49,10 +49,10 @@ class WrittenSound(NamedTuple):
 
 
 def written_sound(edit: FileEdit) -> WrittenSound:
-    """Choose what the output plays.
+    """Choose the audio of the output.
 
-    Each recording keeps its level, except that by default it ducks under the talk of the video. The video's own sound is heard
-    once, and taken from the source if nothing was done to it.
+    Each recording keeps its level, except that by default it is ducked under speech in the video. The video's own sound is
+    included once, and is copied from the source if it is unmodified.
     """
     asked, has_audio = edit.request.recipe.output.audio, edit.info.has_audio
     track = _own_track(edit)
@@ -64,12 +64,12 @@ def written_sound(edit: FileEdit) -> WrittenSound:
     for name, aligned, factor in _sounds(edit):
         if (heard := aligned.as_recorded) is None:
             continue
-        if name == SELF and aligned.config.track == track and _is_in_place(aligned):
+        if name == SELF and aligned.config.track == track and _is_unmoved(aligned):
             in_place.append(factor)
             if factor == 1 or len(in_place) > 1:
                 continue
         if name == SELF:
-            own.append(_scaled(heard, max(factor, _MUTED)))
+            own.append(_scaled(heard, max(factor, _MIN_GAIN)))
         else:
             added.append((heard, factor))
     if asked == "synthetic":
@@ -88,7 +88,7 @@ def written_sound(edit: FileEdit) -> WrittenSound:
             talks = talk_of(edit.request.video, track, edit.began, edit.began + edit.times[-1])
         except MediaError:  # a damaged sound that nobody asked for must not stop the edit
             mode, warnings = "guide", (only_guide(edit.request.video),)
-    # The volume comes after the ducking, which would undo it.
+    # Apply the volume after ducking, or the ducking would undo it.
     new = [_scaled(ducked(x, talks), factor) for x, factor in added]
     guide = mixed([*own, *new])
     return WrittenSound(
@@ -97,7 +97,7 @@ def written_sound(edit: FileEdit) -> WrittenSound:
 
 
 def _own_track(edit: FileEdit) -> int:
-    """Return the track of the video that an effect follows, or 0."""
+    """Return the number of the video's audio track that an effect follows, or 0 for the default track."""
     tracks = (sound.config.track for name, sound, _ in _sounds(edit) if name == SELF)
     return next(filter(None, tracks), 0)
 
@@ -107,9 +107,9 @@ def _scaled(sound: Sound, gain: float) -> Sound:
 
 
 def _sounds(edit: FileEdit) -> Iterator[tuple[str, AlignedSound, float]]:
-    """Yield each sound that the user gave, once, with the factor on its level.
+    """Yield each sound that the user gave, once, with its gain.
 
-    A driver is heard as recorded, unless its effect has no other sound. A driver that is part of its sound's mix is left out.
+    A driver keeps its recorded level, unless it is its effect's only sound. It is skipped if the main sound already contains it.
     """
     requests = edit.request.each
     pairs = zip(requests, edit.passes, strict=True)
@@ -117,17 +117,17 @@ def _sounds(edit: FileEdit) -> Iterator[tuple[str, AlignedSound, float]]:
     sounds = [(each.sound, pass_.track.aligned, True) for each, pass_ in given]
     is_synthetic = edit.request.recipe.output.audio == "synthetic"
     for each, pass_ in given:
-        if each.driven_by not in (None, each.sound) and not _is_driver_heard(each, pass_):
+        if each.driven_by not in (None, each.sound) and not _is_driver_in_mix(each, pass_):
             plays = [(name, s.config.offset, s.during) for name, s, _ in sounds]
             if (each.driven_by, pass_.driver.config.offset, pass_.driver.during) not in plays:
                 is_alone = each.sound == NO_SOUND and not is_synthetic
                 sounds.append((each.driven_by or "", pass_.driver, is_alone))
-    for name, sound, is_set in sounds:
-        yield name, sound, sound.config.gain * sound.config.volume if is_set else 1.0
+    for name, sound, uses_gain in sounds:
+        yield name, sound, sound.config.gain * sound.config.volume if uses_gain else 1.0
 
 
-def _is_driver_heard(request: EditRequest, pass_: Pass) -> bool:
-    """Return whether a driver plays as a track of its sound. Equal length alone does not make it one."""
+def _is_driver_in_mix(request: EditRequest, pass_: Pass) -> bool:
+    """Return whether the main sound is a mix that contains the driver. Equal length alone does not prove that."""
     sound, driver = pass_.track.aligned.loudness[0], pass_.driver.loudness[0]
     if sound is None or driver is None or not request.recipe.sound.volume:
         return False
@@ -135,19 +135,19 @@ def _is_driver_heard(request: EditRequest, pass_: Pass) -> bool:
 
 
 def _contains(mix: Sound, part: Sound) -> bool:
-    """Return whether two sounds correlate far more than unrelated ones with their spectra would, at some small delay."""
+    """Return whether two sounds correlate, at some small delay, far more than unrelated sounds with their spectra would."""
     loudest = np.abs(part.samples[0]).argmax() / part.sample_rate
     begin, seconds = max(0.0, loudest - _MATCH_SECONDS / 2), min(_MATCH_SECONDS, part.duration)
     around = (fit_sound(sound, seconds, offset_s=-begin).mono() for sound in (mix, part))
     both = [resample(sound, _MATCH_RATE).samples[0] for sound in around]
-    delay = round(SAME_LENGTH * _MATCH_RATE)
+    delay = round(LENGTH_TOLERANCE_SECONDS * _MATCH_RATE)
     count = 1 << (max(map(len, both)) + delay).bit_length()
     cross = np.fft.rfft(both[0], count) * np.fft.rfft(both[1], count).conj()
-    # Half whitened, or a note that both happen to play would outweigh all else.
+    # Partially whiten the spectrum, or a note that both sounds happen to share would dominate.
     correlation = np.fft.irfft(cross / np.sqrt(np.abs(cross) + 1e-12), count)
     return bool(
         np.abs(np.roll(correlation, delay)[: 2 * delay]).max()
-        > _MATCH_DEVIATIONS * correlation.std()
+        > _MIN_MATCH_SIGMAS * correlation.std()
     )
 
 
@@ -165,8 +165,8 @@ def _synthetic(pass_: Pass) -> Sound | None:
     return replace(sound, samples=(sound.samples * level).astype(np.float32))
 
 
-def _is_in_place(sound: AlignedSound) -> bool:
-    """Return whether all of a video's own sound plays where it does in the video."""
+def _is_unmoved(sound: AlignedSound) -> bool:
+    """Return whether the video's own sound plays untrimmed and at its original time."""
     config = sound.config
     is_whole = not (config.begin or config.end or config.loop)
     return is_whole and abs(config.offset + sound.began) < SYNC_SECONDS

@@ -44,20 +44,20 @@ _FLYING = {
     night.name: replace(night, draw=draw_fireflies, strikes=True),
     rain.name: replace(rain, draw=draw_drops),
 }
-"""Variants of effects that draw only their flying things, which show where the sound comes from."""
+"""Variants of effects that draw only their airborne particles, such as birds or drops, to show the source of the sound."""
 _FLYING_SETTINGS = {
     rain.name: RainSettings(density=0.8, wind=0.25),
     birds.name: BirdSettings(density=0.55),
     gust.name: GustSettings(leaves=0.7, color="#b08c46"),
 }
-_LULL_SHARE, _GUST_PACE = 0.15, 0.6
-"""Share of the leaves that fly in a lull, and their usual speed relative to that in the effect."""
+_LULL_SHARE, _LEAF_SPEED = 0.15, 0.6
+"""Fraction of the leaves that fly when the wind is weakest, and the leaves' speed relative to the full ``gust`` effect."""
 
 
 def find_drawn(track: SoundTrack, recipe: Recipe) -> Classes:
-    """Return the share in each frame of the effects that are drawn, although sampling was asked for.
+    """Return the per-frame weights of the effects that must be drawn although sampling was requested.
 
-    Rain falls over the samples, and the other effects replace them. If there is a text prompt, it counts instead of the sound.
+    Rain is drawn over the sampled frames, and the other effects replace them. A text prompt takes precedence over the sound.
     """
     replaces = recipe.samples_frames and recipe.region.fill is not False
     if words := recipe.guidance.words:
@@ -85,7 +85,7 @@ def with_bubbles(drawn: Classes, kinds: Sequence[Kind]) -> Classes:
 def with_flying(
     drawn: Classes, dynamics: Dynamics, kinds: Sequence[Kind], is_world: Sequence[bool]
 ) -> Classes:
-    """Add flying things to meadows and skies, but not to coated objects. A storm that fills the whole frame gets rain."""
+    """Add airborne particles to meadows and skies, but not to retextured objects. A full-frame storm gets rain."""
     treatments = treatments_of(dynamics.look)
     is_scene = np.isin(treatments, LASTING) & (np.array(kinds) != "coat")
     effects = np.where(is_scene, [getattr(look, "effect", "") for look in dynamics.look], "")
@@ -96,7 +96,7 @@ def with_flying(
 
 
 def as_only_drawn(track: SoundTrack, recipe: Recipe) -> SoundTrack | None:
-    """Return the track whose effects replace a sampled edit, or None if anything is left to sample."""
+    """Return the track to draw if drawn effects replace the entire sampled edit, or None if anything is left to sample."""
     drawn = find_drawn(track, recipe)
     if not {*drawn.names} - {rain.name}:
         return None
@@ -116,7 +116,7 @@ def note_drawn(effect: str) -> Message:
 def cue_overlay(
     drawn: Classes, placements: Placements, driver: AlignedSound, strength: np.ndarray
 ) -> Cues:
-    """Write the cue sheet of what is drawn, for the frames in which the sampled edit has any strength."""
+    """Build the overlay's cue sheet. The overlay is visible only in frames where the sampled edit is active."""
     everywhere = replace(drawn, shares=np.ones_like(drawn.shares))
     striking = [_FLYING[name] for name in drawn.names if name in _FLYING]
     cues = write_cues(placements, everywhere, driver, placements.first.recipe, striking)
@@ -125,34 +125,34 @@ def cue_overlay(
 
 
 def cue_flying(cues: Cues, names: Sequence[str], dynamics: Dynamics, shown: np.ndarray) -> Cues:
-    """Let flying things last as long as the samples beneath them. More leaves fly, and faster, the harder the wind pushes.
+    """Make the particles last as long as the sampled edit beneath them. Stronger wind gives more and faster leaves.
 
     Args:
-        shown: a factor for each frame, so that no birds come before their meadow.
+        shown: per-frame visibility of the sampled edit, so that birds do not appear before their meadow.
     """
     strength, positions = cues.strength.copy(), cues.positions.copy()
     for column in map(cues.names.index, names):
         amount = shown * dynamics.held
         if cues.names[column] == gust.name:
             amount = amount * np.interp(dynamics.force, (-1, 1), (_LULL_SHARE, 1))
-            positions[:, column] = _GUST_PACE * np.outer(dynamics.clock, cues.velocities[column])
+            positions[:, column] = _LEAF_SPEED * np.outer(dynamics.clock, cues.velocities[column])
         strength = np.where(cues.shares[:, column] > 0, amount, strength)
     return replace(cues, strength=strength.astype(np.float32), positions=positions)
 
 
 def draw_overlay(
-    stream: Stream, cues: Cues, placements: Placements, whole: Sequence[str]
+    stream: Stream, cues: Cues, placements: Placements, fully_drawn: Sequence[str]
 ) -> Stream:
     """Draw over the sampled frames. Rain leaves the ground as it is, since its puddles are sampled.
 
     Args:
-        whole: the effects that are drawn in full. Of the others, only what flies is drawn, and it stays in the user's region.
+        fully_drawn: the effects that are drawn in full. The others draw only their particles, confined to the user's region.
     """
     first, size = placements.first, placements.region.frame_size
-    flying = {name: _FLYING[name] for name in cues.names if name not in whole}
+    flying = {name: _FLYING[name] for name in cues.names if name not in fully_drawn}
     settings = effect_settings(cues.effects.values(), {}) | _OVER_SAMPLED
     settings |= {name: _FLYING_SETTINGS[name] for name in _FLYING_SETTINGS.keys() & flying}
     everywhere = first.spills and not first.recipe.region.invert
-    everywhere = everywhere and bool(whole or not first.is_given)
+    everywhere = everywhere and bool(fully_drawn or not first.is_given)
     drawing = Drawing(first.recipe, settings, size, size, instead=flying)
     return drawing.run_over(stream, cues, everywhere=everywhere)

@@ -1,4 +1,4 @@
-"""Survey the edited part of a video from its packets and sounds, without decoding all of its frames.
+"""Summarise the *part* (the edited range) of a video from its packets and sounds, without decoding all of its frames.
 
 Previews and dry runs use this to choose the excerpts that they read, and the command uses it to announce the wait and the plan.
 """
@@ -16,7 +16,7 @@ from soundini.config.recipe import Recipe
 from soundini.editing.edited_frames import find_edited
 from soundini.editing.inputs import Reading, check_names, clip_of
 from soundini.editing.passes import Pass, track_of
-from soundini.editing.plan import PlannedPassage, foresee
+from soundini.editing.plan import PlannedPassage, predict_plan
 from soundini.editing.regions import looks_of, suited_regions
 from soundini.editing.request.edit import EditRequest, is_sampled
 from soundini.editing.request.mattes import with_mattes
@@ -25,7 +25,7 @@ from soundini.editing.request.paths import keyed_path
 from soundini.editing.request.unread import without_unread
 from soundini.editing.sounds import LoadedSound, load_sounds, span_of
 from soundini.editing.source import open_source
-from soundini.editing.stems import heard_in_stems
+from soundini.editing.stems import prepare_for_stems
 from soundini.models.pack import Pack
 from soundini.models.store import SMALL_PACK
 from soundini.sampling.windows.plan import stride_at
@@ -37,24 +37,24 @@ from soundini.sound.track.hearing import SoundTrack, choose_classes
 from soundini.sound.track.onsets import as_sampled, least_strength, scaled_strength
 
 LEAD_SECONDS = 3.0
-"""Seconds that are read before a frame, for what moves on or dies away."""
+"""Seconds to read before a previewed frame, because effects that began earlier may still be moving or fading."""
 TAIL_SECONDS = 0.5
-"""Seconds that are read after it."""
+"""Seconds to read after a previewed frame."""
 EXCERPT_FRAMES = 97
-"""Fewest frames that a dry run reads of a long part."""
+"""Minimum length of the excerpt that a dry run reads from a long part."""
 
 CODING_SECONDS = 0.017
-"""Processor time in which a million pixels are decoded and encoded, at a :func:`slowness` of 1."""
+"""CPU time per megapixel to decode and encode video, on the reference machine of :func:`slowness`."""
 _METHOD_SECONDS = 50.0, 2.2, 0.67
-"""Processor time of a default sampled edit: once, for each sampled frame, and for each million edited pixels."""
+"""CPU time of a sampled edit with default settings: fixed overhead, per sampled frame, and per edited megapixel."""
 
 
 @dataclass(frozen=True, eq=False)
 class Overview:
-    """The frames of an edited part, as the packets of the video show them. No frame is decoded.
+    """The frames of an edited part, according to the timestamps of the video's packets. No frame is decoded.
 
     Args:
-        edges: second of the video at which each begins, and the end of the last.
+        edges: start of each frame in seconds of the video, followed by the end of the last frame.
         pixels: the number of pixels in one frame.
         is_quick: whether all frames can be read in a few seconds.
     """
@@ -82,50 +82,50 @@ class Overview:
     def guess_seconds(request: EditRequest, loaded: Sequence[LoadedSound] = ()) -> float:
         """Guess the time of the paper's method on the CPU, before any frame is decoded or a model is loaded.
 
-        It is 0 for other ways, and for other models than ``paper-small``, of which only a timed step tells.
+        Return 0 for other methods, and for models other than ``paper-small``, whose speed is known only after timing a step.
         """
         is_method = [way == "paper" for way in request.ways]
-        is_usual = all(recipe.method in ("soundini", "drawn") for recipe in request.recipes)
-        if request.models != SMALL_PACK or request.prior or not (any(is_method) and is_usual):
+        is_estimable = all(recipe.method in ("soundini", "drawn") for recipe in request.recipes)
+        if request.models != SMALL_PACK or request.prior or not (any(is_method) and is_estimable):
             return 0.0
-        overview, usual = Overview.of(request), Recipe()
+        overview, default = Overview.of(request), Recipe()
         rate = len(overview.frames) / float(overview.edges[-1] - overview.edges[0])
-        work, of_sampled, of_pixels = _METHOD_SECONDS
+        work, per_frame, per_megapixel = _METHOD_SECONDS
         megapixels = overview.pixels / 1e6
         work += len(overview.frames) * CODING_SECONDS * megapixels
         for recipe, strength in compress(
             zip(request.recipes, overview.strengths(loaded), strict=True), is_method
         ):
-            effort = recipe.sampling.steps / usual.sampling.steps
-            effort *= (recipe.region.size / usual.region.size) ** 2
-            each = of_sampled * effort / stride_at(recipe.window, rate) + of_pixels * megapixels
+            effort = recipe.sampling.steps / default.sampling.steps
+            effort *= (recipe.region.size / default.region.size) ** 2
+            each = per_frame * effort / stride_at(recipe.window, rate) + per_megapixel * megapixels
             work += np.count_nonzero(strength) * each
         return slowness() * float(work) / thread_count()
 
     @staticmethod
     def check(request: EditRequest) -> None:
-        """Refuse what is wrong with the video, the regions and the names of an edit, before any model is loaded."""
+        """Validate the video, the regions and the names of effects and sound classes, before any model is loaded."""
         with open_source(request) as reader:
             first, _ = part_bounds(reader, request.start, request.end)
             if next(islice(reader.times(), first, None), None) is None:
                 raise no_frame(request.video, request.start)
-            # Which settings are read is known only once the ways are chosen.
+            # Unused settings cannot be reported yet, because the editing method is not chosen.
             check_names(without_unread(request, ()), clip_of(request, reader, Reading()))
 
     def load(self) -> list[LoadedSound]:
-        """Load the sounds exactly as the edit of the whole part would, so that it can take them over."""
+        """Load the sounds exactly as the edit of the whole part would, so that the edit can reuse them."""
         request = self.request
         with open_source(request) as reader:
             span = span_of(request, reader, *key_of(reader, request.start, request.end)[1:])
             return [load_sounds(single, reader, span[0], span) for single in request.each]
 
     def sounds(self, loaded: Sequence[LoadedSound] = ()) -> list[tuple[AlignedSound, AlignedSound]]:
-        """Return each sound along the frames, and the one that drives it. They are loaded unless they are given."""
+        """Return a pair (sound, sound that drives its strength) for each sound, aligned with the frames."""
         pairs = ((each.along(self.edges), each.driver) for each in loaded or self.load())
         return [(x, driver.along(*moments_of(self.edges)) if driver else x) for x, driver in pairs]
 
     def regions(self, pack: Pack) -> tuple[str, ...]:
-        """Name the region that the first sound gets in each frame if it has none. This decodes the frames."""
+        """Return the automatic region of the first sound in each frame. This decodes the frames."""
         request = self.request
         with open_source(request) as reader:
             bounds = part_bounds(reader, request.start, request.end)
@@ -138,13 +138,13 @@ class Overview:
         """Return what the paper's method will paint in each passage of the first sound, and where.
 
         Args:
-            pack: the embedded models will do, unless there is a text prompt.
-            footage: the analysis of the part. Without it, the places are the usual ones.
-            zone: the parts of the scene in which the user's region lies. They decide between close guesses.
+            pack: the embedded models suffice, unless there is a text prompt.
+            footage: the analysis of the part. Without it, each effect gets its typical placement.
+            zone: the scene classes, such as sky, under the user's region. They break near ties between sound classes.
         """
         request, recipe, reader = with_mattes(self.request, []), self.request.recipe, None
         sound, driver = self.sounds()[0]
-        track = heard_in_stems(track_of(pack, recipe, sound), recipe)
+        track = prepare_for_stems(track_of(pack, recipe, sound), recipe)
         driver = driver if request.driven_by else track.aligned
         if zone and track.table:
             track = choose_classes(track, recipe.sound.heard_as, zone)
@@ -157,7 +157,7 @@ class Overview:
                 reader = footage_reader(video.info, *bounds, request.models, footage)
         words = recipe.guidance.words
         described = looks_of(track, pack, words) if words else None
-        return foresee(track, driver, recipe, reader, mask=request.mask, described=described)
+        return predict_plan(track, driver, recipe, reader, mask=request.mask, described=described)
 
     def name_effect(self, pack: Pack) -> str:
         """Return ``fire`` or ``explosion`` if the first sound is sampled as one, and otherwise an empty string."""
@@ -175,11 +175,11 @@ class Overview:
         return [np.maximum(each.strength()[1], least_strength(each)) for each in drivers]
 
     def around(self, shown: range) -> range | None:
-        """Return the frames to read for a preview of some, or None for all.
+        """Return the frames that must be read to preview the frames ``shown``, or None for the whole part.
 
-        A part that is quick to read is read whole, because the places of effects depend on their whole shot. Tracked masks
-        depend on the frames back to their keyframes, and a place on those back to its moment, unless that is far away.
-        An object is followed through all of its shot, which the edit then finds stored.
+        A short part is read whole, because the positions of effects depend on the entire shot. The range extends to the
+        keyframes of tracked masks, and to the frame named in ``effect.place`` unless that frame is far away. An object is
+        tracked through its entire shot, and the edit later reuses the cached result.
         """
         requests = self.request.each
         if any(single.mask.object or single.mask.corrections for single in requests):
@@ -199,7 +199,7 @@ class Overview:
             keyed = (keyed_path(text)[0] for text in paths)
             keyframes = [first if frame is None else frame for frame in keyed] or [first]
             if not all(frame in self.frames for frame in keyframes):
-                return None  # reading the whole part says what is wrong
+                return None  # reading the whole part reports the error
             start = min(start, max((f for f in keyframes if f <= shown.start), default=start))
             stop = max(stop, min((f + 1 for f in keyframes if f >= shown[-1]), default=stop))
         points = [point for single in requests for point in parse_place(single.recipe.effect.place)]
@@ -209,7 +209,7 @@ class Overview:
         return None if range(start, stop) == self.frames else range(start, stop)
 
     def around_loudest(self, count: int) -> list[range | None]:
-        """Return an excerpt around the loudest moment in each of some equal stretches, or None alone for all frames."""
+        """Return an excerpt around the loudest frame in each of ``count`` equal segments, or ``[None]`` to read everything."""
         if len(self.frames) < 2 or self.edges[-1] - self.edges[0] < 2 * count * (
             LEAD_SECONDS + TAIL_SECONDS
         ):
@@ -223,7 +223,7 @@ class Overview:
         return [None] if None in excerpts else excerpts
 
     def for_dry_run(self) -> list[tuple[range, np.ndarray]]:
-        """Return each sound's loudest frames and its strength in the whole part, or nothing if that is quick to read."""
+        """Return each sound's loudest excerpt and its per-frame strength, or [] if the whole part is quick to read."""
         count = len(self.frames)
         sampled = (x.window for x in self.request.recipes if is_sampled(x, self.request.models))
         length = max([EXCERPT_FRAMES, *(w.frames * w.stride + 1 for w in sampled)])
@@ -234,17 +234,19 @@ class Overview:
         return [(self.frames[i : i + length], s) for i, s in zip(starts, strengths, strict=True)]
 
     def extended(self, excerpt: Pass, strength: np.ndarray) -> Pass:
-        """Stretch the pass of an excerpt over the whole part, as if its largest mask and its sound held throughout.
+        """Extrapolate the pass of an excerpt to the whole part, by repeating the frame with the largest mask.
 
-        The result can only count windows and evaluations. It cannot run.
+        The result serves only to count windows and network evaluations. It cannot run.
         """
         areas = [box.width * box.height if box else 0 for box in excerpt.region.bounds]
-        held = replace(excerpt, others=()).select([int(np.argmax(areas))] * len(self.frames))
+        copies = replace(excerpt, others=()).select([int(np.argmax(areas))] * len(self.frames))
         strength = scaled_strength(
             strength, as_sampled(excerpt.recipe) if excerpt.scene_sampler else excerpt.recipe
         )
-        if held.sampler is not None:
-            held = replace(held, sampler=held.sampler.at_strength(strength)).planned(held.recipe)
-        # The sampler keeps the numbers of the frame that is held, since it knows the scene of no others.
-        cues = replace(held.cues, frames=np.array(self.frames), strength=strength)
-        return replace(held.cued(cues), sampler=held.sampler)
+        if copies.sampler is not None:
+            copies = replace(copies, sampler=copies.sampler.at_strength(strength)).planned(
+                copies.recipe
+            )
+        # The sampler keeps the repeated frame's number, because only that frame has been analysed.
+        cues = replace(copies.cues, frames=np.array(self.frames), strength=strength)
+        return replace(copies.cued(cues), sampler=copies.sampler)

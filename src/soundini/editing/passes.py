@@ -1,8 +1,8 @@
 """Plan and run the *pass* of one sound: all that the sound draws, samples and paints into the frames.
 
-Its *cue sheet* holds the strength, the onsets and the position for every frame. A sound that shows several things in turn has a
-*stem*, a pass of its own, for each. A *staging* says how a surface is fitted into a shot, and a *world* replaces all but the
-subject.
+Its *cue sheet* holds the strength, the onsets and the position for every frame. A sound that shows a meadow and then a sea has a
+*stem*, a pass of its own, for each. A *staging* says how such a surface is fitted into a shot. In the staging called *world*, it
+replaces everything except the main subject.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -67,12 +67,12 @@ if TYPE_CHECKING:
     from soundini.sampling.pictures.scene_sampler import SceneSampler
     from soundini.sampling.windows.sampler import Sampler
 
-SHORTER_BY = 0.5
-"""Seconds by which a sound must be too short for a warning."""
+MIN_SILENT_SECONDS = 0.5
+"""Minimum silence at the end of an edit that triggers a warning about a short sound."""
 _PARTS_SIDE = 160
-"""Longer side in cells of the parts of a world."""
-DRAWN_WINDOW = 8
-"""Frames of a pass without sampling that count as one window. The windows of stored jobs are numbered so."""
+"""Longer side, in pixels, of the segmentation map that is synthesised for a world."""
+WINDOW_FRAMES = 8
+"""Frames per nominal window of a pass that does not sample. Stored jobs depend on this value to number their windows."""
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
@@ -84,10 +84,10 @@ class Pass:
         overlay: the cue sheet of what is drawn over the sampled frames.
         unsampled: the effects that are drawn, although sampling was asked for.
         placements: where the edit goes in each shot that was read, even if the pass covers only a few frames.
-        driver: the sound that sets the strength and the onsets, along all frames that were read.
-        is_driven: whether the driver is another sound than that of ``track``.
-        replaces_material: whether a material was asked for, and the sound is drawn because none can show it.
-        sparse_mattes: finds the mattes as if the frames were consecutive, for a quick preview that skips frames.
+        driver: the sound that sets the strength and the onsets, aligned with all frames that were read.
+        is_driven: whether the driver is a separate recording from the sound in ``track``.
+        replaces_material: whether the sound is drawn because the requested tiled material cannot show it.
+        sparse_mattes: computes the mattes as if the frames were consecutive, for a quick preview that skips frames.
         others: the further stems of the sound, see :mod:`soundini.sound.track.stems`.
     """
 
@@ -128,7 +128,7 @@ class Pass:
 
     @cached_property
     def effects(self) -> list[Effect]:
-        """The effects that are drawn, or else those whose positions and onsets the sampler uses."""
+        """The drawn effects or, for a sampled pass, the effects whose positions and onsets the sampler uses."""
         samplers = filter(None, (each.scene_sampler for each in self.stems))
         placement_effects = {
             effect.name: effect for each in samplers for effect in each.placement_effects
@@ -137,7 +137,7 @@ class Pass:
 
     @property
     def steps(self) -> int:
-        """Network evaluations, each over the frames of a window."""
+        """The number of network evaluations, each over the frames of a window."""
         return 0 if self.sampler is None else self.sampler.steps
 
     @property
@@ -150,21 +150,21 @@ class Pass:
 
     @property
     def label(self) -> str:
-        """The material or the kind of sound that is shown, if that has a name."""
+        """The name of the material or sound class that is shown, or ""."""
         if self.painting:
             return self.painting.name
         return self.scene_sampler.label if self.scene_sampler else ""
 
     @property
     def windows(self) -> int:
-        # Stored jobs number the windows of later passes after these.
+        # Stored jobs depend on this count: the windows of later passes are numbered after these.
         if self.replaces_material or (self.painting and not self.sampler):
             return len(list(within_shots(self.cues.shot_borders, self.recipe.window)))
-        return len(self.sampler.plan) if self.sampler else -(-len(self.cues) // DRAWN_WINDOW)
+        return len(self.sampler.plan) if self.sampler else -(-len(self.cues) // WINDOW_FRAMES)
 
     @property
     def edited_frames(self) -> int:
-        """Frames with a mask and an audible sound."""
+        """The number of frames with a mask and an audible sound."""
         masked = [box is not None for box in self.region.bounds]
         return int(np.count_nonzero(self.cues.strength[masked]))
 
@@ -209,7 +209,7 @@ class Pass:
 
     @property
     def missing_parts(self) -> set[str]:
-        """The ground and the sky, if a surface needs them in a shot that has too little."""
+        """The scene classes (ground, sky) that a surface needs, but that some shot shows too little of."""
         return {x.part for x in self.stagings if x.part and x.mode not in ("surface", "place")}
 
     @property
@@ -232,12 +232,12 @@ class Pass:
 
     @property
     def heard_until(self) -> float | None:
-        """The second after which the part is silent; None if the sound lasts or repeats."""
+        """The time in seconds after which the edit is silent, or None if the sound lasts or repeats."""
         sound = self.track.sound
         if sound is None or self.recipe.sound.loop or self.recipe.sound.during:
             return None
         until = sound.audible_until
-        return until if sound.duration - until >= SHORTER_BY else None
+        return until if sound.duration - until >= MIN_SILENT_SECONDS else None
 
     @property
     def needs_mattes(self) -> np.ndarray:
@@ -254,7 +254,7 @@ class Pass:
         return (self.cues.strength > 0) & is_masked
 
     def frames(self, stream: Iterator[Seen | Frame | EditEvent]) -> Stream:
-        """Attach this pass's masks to the frames of the source, or to the results of the pass before."""
+        """Attach this pass's masks to the frames of the source, or to the results of the previous pass."""
         rows = count()
         for item in stream:
             if isinstance(item, Seen):
@@ -271,23 +271,23 @@ class Pass:
             divided = self.placements.of_frame(number).kept.of_frame(number, self.region.frame_size)
             kept, overlay = divided.in_scene, divided.overlay
             if mattes is not None and self.shows_water and not self._world_at(row):
-                waders = find_waders(stage.inside(self._without_whole(divided.may_wade, number)))
+                waders = find_waders(stage.inside(self._without_dry(divided.may_wade, number)))
                 kept = stage.framed(without_wading_feet(stage.inside(kept), waders, mattes), kept)
             kept = kept if overlay is None else np.maximum(kept, overlay.is_solid)
-        if kept is not None and self._world_at(row):  # all else that is kept joins its subject
+        if kept is not None and self._world_at(row):  # kept objects are treated as subject
             kept = None if overlay is None else overlay.is_solid.astype(np.float32)
         added = added if added is not None and self.takes_added and added.any() else None
         frame = replace(frame.passed_on(mask), front=kept, waders=waders, overlay=overlay)
         return replace(frame, added=added, seen=self._as_shown(frame.seen, row))
 
     def _world_at(self, row: int) -> Staging | None:
-        """Return the staging of a frame, if that shows a world."""
+        """Return the staging of a frame if it is a world, and otherwise None."""
         if not ((sampler := self.scene_sampler) and sampler.dynamics.held[row]):
             return None
         return staging if (staging := sampler.staging_of(row)).is_world else None
 
     def _as_shown(self, seen: Seen, row: int) -> Seen:
-        """Replace the mattes of a world by ones that hold only the subject and what is kept. Later passes read those too."""
+        """In a world, reduce a frame's mattes to the subject and the kept objects. Later passes read these mattes too."""
         if not (world := self._world_at(row)) or not (seen.mattes or self.region.cast):
             return seen
         number, cast = int(self.cues.frames[row]), self.region.cast
@@ -304,8 +304,8 @@ class Pass:
         size = size_within(seen.stage.inside(seen.picture).shape, _PARTS_SIDE)
         return replace(seen, mattes=Mattes.of_empty_land(figures, horizon, size))
 
-    def _without_whole(self, alpha: np.ndarray, number: int) -> np.ndarray:
-        """Remove from an alpha the kept objects that must stay whole, and so do not wade in water."""
+    def _without_dry(self, alpha: np.ndarray, number: int) -> np.ndarray:
+        """Remove from an alpha the kept objects that water must not cover at all, not even at their feet."""
         row = number - self.footage.frames.start
         for each in self.region.each_kept:
             if each.is_whole:
@@ -325,7 +325,7 @@ class Pass:
                 frames = self.sampler.run(frames, progress, first_window)
             return self.painting.run(frames, self.cues, spent) if self.painting else frames
 
-        # Without aids, frames stay as they are sampled.
+        # Without ``sampling.aids``, the sampled frames are not matched to the footage.
         is_filmed = self.painting is not None or self.recipe.sampling.aids
         return composited(frames, edit, self.cues, self.recipe, is_filmed=is_filmed)
 
@@ -334,7 +334,7 @@ class Pass:
         return draw_overlay(self.frames(stream), self.overlay, self.placements, self.unsampled)
 
     def seen(self, images: Iterable[np.ndarray], is_wanted: np.ndarray) -> Iterator[Seen]:
-        """Analyse the source frames, and find the mattes of those that are wanted."""
+        """Analyse the source frames, and compute mattes for those where ``is_wanted`` is true."""
         slates = self.cues.slates(is_wanted.tolist())
         if self.sparse_mattes:
             slates = [replace(each, number=n) for n, each in enumerate(slates, slates[0].number)]
@@ -347,14 +347,14 @@ class Pass:
         return replace(self, cues=cues, drawing=drawing, sampler=sampler)
 
     def with_ready_material(self) -> Pass:
-        """Return the same pass with the ready material that its text names, in place of one that it would sample."""
+        """Return the same pass with the ready-made material that its text names, instead of a sampled material."""
         painting = plan_ready(self.recipe, self.track, self.cues, self.driver, self.placements)
         return replace(
             self, method="painted", sampler=None, painting=painting, overlay=None, unsampled=()
         )
 
     def planned(self, recipe: Recipe) -> Pass:
-        """Return the same pass with its windows planned by other settings."""
+        """Return the same pass with its windows replanned for another recipe."""
         sampler = self.sampler and self.sampler.planned(recipe, self.region.bounds)
         others = tuple(each.planned(recipe) for each in self.others)
         return replace(self, recipe=recipe, sampler=sampler, others=others)
@@ -363,8 +363,8 @@ class Pass:
         """Return the pass over some of the frames, with the same sound and effect at each.
 
         Args:
-            frames: counted from the first, rising.
-            neighbours: whether they follow each other and share windows. Otherwise each is sampled by itself.
+            frames: ascending indices into the pass's frames.
+            neighbours: whether the frames are consecutive and share windows. Otherwise each is sampled by itself.
         """
         cues = self.cues[frames]
         span = cues.edges[[0, -1]] - self.cues.times[0]
@@ -392,20 +392,20 @@ def plan_pass(
     driver: PlacedSound | None = None,
     terms: tuple[UserTerm, ...] = (),
 ) -> Pass:
-    """Write the cue sheet of a sound, and plan what is drawn and sampled.
+    """Build the cue sheet of a sound, and plan what is drawn and sampled.
 
     Args:
         pack: the models. If they were loaded without a diffusion prior, nothing is sampled.
-        driver: a sound that says when the effect is strong and strikes, in place of that of ``track``.
+        driver: a separate sound that sets the strength and the onsets, instead of the sound in ``track``.
         terms: guidance terms in addition to the recipe's.
 
     Raises:
         SoundiniError: the driver is silent, or the models cannot do what the recipe asks for.
     """
     placements = Placements(footage, recipe, region)
-    _ = placements.has_edge  # kept for the warnings, which may be read after the masks are closed
+    _ = placements.has_edge  # cache it now: the warnings may read it after the masks are closed
     if not track.is_final:
-        # The pipeline has told its plan, in which the sound chose the region.
+        # If the sound chose the region, the plan is already announced, so the region must not change the class.
         follows_sound = region.chosen and (track.aligned.borders or recipe.samples_frames)
         if track.table and not follows_sound and (zone := placements.first.zone):
             track = choose_classes(track, recipe.sound.heard_as or track.described, zone)
@@ -416,7 +416,7 @@ def plan_pass(
     if method == "sampled" and not terms and (only_drawn := as_only_drawn(track, recipe)):
         method, track, unsampled = "drawn", only_drawn, find_drawn(track, recipe).names
     is_drawn = method == "drawn"
-    classes, is_heard = track.chosen_effects, _in_own_passages(track)
+    classes, is_heard = track.chosen_effects, _passage_weights(track)
     if not is_drawn:  # no effect is shown
         classes = Classes((), classes.shares[:, :0])
         if track.table and pack.is_described and not recipe.guidance.words:
@@ -464,7 +464,7 @@ def plan_pass(
 
 
 def _with_overlay(pass_: Pass) -> Pass:
-    """Add the effects that are drawn over a sampled pass. No rain falls on a followed object."""
+    """Add the effects that are drawn over a sampled pass. No rain falls on a tracked object."""
     is_needed = (
         pass_.scene_sampler.needs_overlay
         if pass_.scene_sampler
@@ -472,20 +472,20 @@ def _with_overlay(pass_: Pass) -> Pass:
     )
     if not is_needed:
         return pass_
-    drawn = whole = find_drawn(pass_.track, pass_.recipe)
+    drawn = fully_drawn = find_drawn(pass_.track, pass_.recipe)
     if sampler := pass_.scene_sampler:
-        whole = with_bubbles(drawn, sampler.entry_kinds)
+        fully_drawn = with_bubbles(drawn, sampler.entry_kinds)
         is_world = [sampler.staging_of(row).is_world for row in range(len(pass_.cues))]
-        drawn = with_flying(whole, sampler.dynamics, sampler.entry_kinds, is_world)
+        drawn = with_flying(fully_drawn, sampler.dynamics, sampler.entry_kinds, is_world)
     if not (pass_.cues.strength @ drawn.shares).any() or (
         pass_.region.is_object and drawn.names == ("rain",)
     ):
         return pass_
     overlay = cue_overlay(drawn, pass_.placements, pass_.driver, pass_.cues.strength)
     if sampler:
-        flying = drawn.names[len(whole.names) :]
+        flying = drawn.names[len(fully_drawn.names) :]
         overlay = cue_flying(overlay, flying, sampler.dynamics, sampler.amount * sampler.arrived**2)
-    return replace(pass_, overlay=overlay, unsampled=whole.names)
+    return replace(pass_, overlay=overlay, unsampled=fully_drawn.names)
 
 
 def _asks_for_material(pack: Pack, recipe: Recipe) -> bool:
@@ -499,19 +499,19 @@ def track_of(
     decided: Decided | None = None,
     heard: SoundTrack | None = None,
 ) -> SoundTrack:
-    """Listen to a sound. The effect, the kind of sound or the text of the recipe count before what is heard, in this order.
+    """Classify a sound. The recipe's effect, ``heard_as`` and text prompt override the classifier, in this order.
 
     Args:
-        decided: what a job heard when it began, which takes the place of listening.
-        heard: a track that was heard earlier in this run. It is reused if it belongs to the same aligned sound.
+        decided: the classification that a resumed job has stored. It is used instead of the classifier.
+        heard: a classification from earlier in this run. It is reused if it belongs to the same aligned sound.
     """
     if recipe.effect.name:
         name = find_effect(recipe.effect.name).name
         track = listen(replace(sound, shows_onsets=find_effect(name).has_hits), None)
-        meant = Classes((name,), np.ones((len(sound.times), 1), np.float32))
-        return replace(track, chosen_effects=meant, is_labelled=True)
+        named = Classes((name,), np.ones((len(sound.times), 1), np.float32))
+        return replace(track, chosen_effects=named, is_labelled=True)
     if sound.sound is None:
-        if recipe.guidance.words and pack.is_described:  # words replace what is heard
+        if recipe.guidance.words and pack.is_described:  # the prompt replaces the sound
             return listen(sound, None)
         raise ConfigError("name a sound, or an effect with {option}", option=Option("effect.name"))
     if decided:
@@ -520,25 +520,25 @@ def track_of(
         track = heard
     else:
         track = _listen_with(pack, recipe, sound)
-    return replace(track, strength=track.strength * _in_own_passages(track))
+    return replace(track, strength=track.strength * _passage_weights(track))
 
 
 def _listen_with(pack: Pack, recipe: Recipe, sound: AlignedSound) -> SoundTrack:
     listener = pack.listener
     known = all_effects().keys() & (listener.effects if listener else ())
-    said = recipe.sound.heard_as
+    heard_as = recipe.sound.heard_as
     described = ""
-    if recipe.guidance.words and known and not said and not pack.reads_texts:
+    if recipe.guidance.words and known and not heard_as and not pack.reads_texts:
         with needing_torch():
             from soundini.models.packs.pack import clip_file, load_clip
 
         described = described_kind(recipe.guidance.words, load_clip(clip_file()).embed_text)
-    track = listen(sound, listener, said or described)
+    track = listen(sound, listener, heard_as or described)
     return replace(track, described=described)
 
 
-def _in_own_passages(track: SoundTrack) -> np.ndarray:
-    """Return for each frame how far it lies in the passages that ``sound.passages`` assigns to this pass, from 0 to 1."""
+def _passage_weights(track: SoundTrack) -> np.ndarray:
+    """Return a per-frame weight, 0 to 1, that selects the passages that ``sound.passages`` assigns to this pass."""
     if track.aligned.config.passages == "all":
         return np.ones_like(track.strength)
     return presence(times_of(track, lambda each: each.is_sampled), track.aligned.times)

@@ -1,7 +1,7 @@
 """Describe in words what a sampled edit will show for each passage of a sound, and where in the frame.
 
-The command and the web app both show this *plan*. A *picture* is what is shown for a sound, such as a sea, a *look* is the
-table's description of a picture, and a *staging* says how it is fitted into a shot.
+The command and the web app both show this *plan*. A *look* describes what is shown for a class of sounds, such as a sea for
+surf, and a *staging* says how a look is fitted into a shot.
 """
 
 from collections import Counter
@@ -51,21 +51,21 @@ PLACES = {
     "drawn": "drawn, not sampled",
 }
 _DRAWN = "", "drawn"
-"""The region and the place of what an effect draws."""
+"""The ``region`` and ``place`` of a passage that is drawn instead of sampled."""
 _UNLIKE_EFFECT = ("still", "soft", "other")
-"""Treatments whose picture differs from the drawn effect of the same sound. Birdsong draws birds, and samples a meadow."""
+"""Values of ``Look.treatment`` whose sampled result differs from the drawn effect: birdsong draws birds, but samples a meadow."""
 
 
 @dataclass(frozen=True)
 class PlannedPassage:
-    """What is painted from one second of the video to another.
+    """What is shown between two times of the video, in seconds.
 
     Args:
-        shown: what the passage is taken for. With a text prompt, the text is the picture, and the name is empty.
-        guesses: the three likeliest kinds, by the ear alone.
-        region: the parts of the scene that were chosen, with commas between them; empty if none were.
+        shown: the class chosen for the passage. With a text prompt, it holds that text and has no name.
+        guesses: the three likeliest classes according to the sound classifier.
+        region: the automatically chosen parts of the scene, separated by commas; empty if none were chosen.
         place: a key of :data:`PLACES`; empty if nothing changes.
-        sketch: a drawn effect that can preview the picture; empty if there is none.
+        sketch: the name of a drawn effect that can serve as a quick preview; empty if there is none.
     """
 
     begin: float
@@ -110,7 +110,7 @@ def _presence(stem: Pass) -> np.ndarray:
     return timing.presence if timing else np.ones(len(stem.cues))
 
 
-def foresee(
+def predict_plan(
     track: SoundTrack,
     driver: AlignedSound,
     recipe: Recipe,
@@ -122,8 +122,8 @@ def foresee(
     """Predict what :func:`plan_of` will return, before any mask is made and without loading CLIP.
 
     Args:
-        reader: without one, each picture gets the part of the scene that suits it best, as if the video had it.
-        described: the looks of the recipe's words, if it has any.
+        reader: the footage. If None, the video is assumed to contain the part of the scene that suits each look best.
+        described: the looks for the recipe's text prompt, if it has one.
     """
 
     def stagings_of(passage: SoundTrack, look: Look) -> list[Staging] | None:
@@ -133,7 +133,7 @@ def foresee(
             return []
         if mask.has_region:
             return None
-        if reader is None:  # few videos have the water that a sea would prefer
+        if reader is None:  # a sea prefers water, but few videos have any
             region = "ground,water" if lies(look) else next(iter(look.parts), "")
             return [Staging("site" if blazes(look) else "surface", region)]
         shown = ShownLooks({"": look}, np.ones((len(passage.strength), 1)))
@@ -166,9 +166,9 @@ def _plan_passages(
         where = _DRAWN
         if described and not as_only_drawn(track, recipe):
             where = _region_and_place(described, stagings_of(track, described))
-        said, began = Guess("", words, words, 1), driver.began
+        prompt, began = Guess("", words, words, 1), driver.began
         return [
-            PlannedPassage(began + begin, began + end, said, (), True, *where, "")
+            PlannedPassage(began + begin, began + end, prompt, (), True, *where, "")
             for begin, end in times_shown(driver)
         ]
     plan = []
@@ -196,7 +196,7 @@ def _plan_passages(
 
 
 def _region_and_place(look: Look, stagings: list[Staging] | None) -> tuple[str, str]:
-    """Return the region and the place of a picture: its usual one, unless it replaces the background in any shot."""
+    """Return the most frequent region and place of a look. Stagings that replace the background take precedence."""
     if look.treatment == "drawn":
         return _DRAWN
     if stagings is None:

@@ -1,8 +1,8 @@
 """Give each sound its region. If the user names none, choose in each shot the parts of the scene that suit the sound.
 
-A *look* describes what is shown for a sound and where it belongs, and a *framing* says how much of a shot each part fills. A
-*world* replaces all but the subject, whose figures are its *cast*. Methods whose names end in *-ing* yield progress and return
-their result.
+A *look* describes what is shown for a sound, such as a sea, and where it belongs. A *framing* holds the area of each part of the
+scene in a shot. A *world* is an edit that replaces everything except the main subjects, its *cast*. Methods whose names end in
+*-ing* are generators that yield progress and return their result.
 """
 
 from collections import Counter
@@ -16,11 +16,11 @@ from soundini.base.boxes import Box
 from soundini.base.resize import shrink
 from soundini.config.recipe import Recipe
 from soundini.editing.masks.requested import (
-    HIDDEN,
+    MAX_HIDDEN_SHARE,
     MaskMaker,
+    allows_object_mask,
     hidden_share,
-    is_thing,
-    takes_outlines,
+    is_object_sized,
 )
 from soundini.editing.overlay import as_only_drawn
 from soundini.editing.request.edit import EditRequest, MaskRequest
@@ -58,26 +58,26 @@ from soundini.sound.hearing.table import SAMPLED, Look, SoundClass
 from soundini.sound.track.hearing import SoundTrack
 
 MIN_FIGURE_SHARE = 0.01
-"""Smallest share of the video that figures must fill for a ready material to take them."""
-PLAIN_BORDER = 0.8
-"""Share of the border of a frame from which a plain backdrop surrounds its subject."""
+"""Minimum area of people, animals or vehicles, as a fraction of the frame, for a ready-made material to be applied to them."""
+MIN_BACKDROP_BORDER = 0.8
+"""Minimum fraction of the frame's border that a plain backdrop must cover to be treated as surrounding the subject."""
 
 
 @dataclass(frozen=True)
 class SuitedRegions:
-    """The names of the region of each frame; empty where nothing is edited. There are none if nothing was chosen."""
+    """The automatically chosen region of each frame: "" for an unedited frame, and an empty tuple if nothing was chosen."""
 
     by_frame: tuple[str, ...] = ()
 
     @property
     def names(self) -> list[str]:
-        """The different regions, the most frequent first."""
+        """The distinct regions, the most frequent first."""
         return [name for name, _ in Counter(filter(None, self.by_frame)).most_common()]
 
 
 @dataclass(frozen=True, eq=False)
 class RegionSource:
-    """Gives a region to a sound, or to each of its stems. For the arguments, see :meth:`MaskMaker.making`."""
+    """Chooses regions for one sound and makes their masks. For the arguments, see :meth:`MaskMaker.making`."""
 
     maker: MaskMaker
     request: MaskRequest
@@ -101,12 +101,12 @@ class RegionSource:
         try:
             return (yield from self._reading(by_frame))
         except NothingFoundError:
-            if self.maker.may_sketch:  # something small may show between the glimpses
-                exact = replace(self, maker=replace(self.maker, may_sketch=False))
+            if self.maker.allows_rough:  # rough masks skip frames
+                exact = replace(self, maker=replace(self.maker, allows_rough=False))
                 return (yield from exact.reading(by_frame))
             if not {*by_frame} - {"", BACKGROUND, SUBJECT, WORLD}:
                 raise
-        # The parts were chosen by rough glimpses, and the frames themselves show none of them.
+        # The parts were chosen from a few downscaled frames, but the exact masks are empty. Fall back to the background.
         return (yield from self._reading(tuple(name and BACKGROUND for name in by_frame)))
 
     def _reading(self, by_frame: tuple[str, ...]) -> Generator[MaskMade, None, Region]:
@@ -117,14 +117,14 @@ class RegionSource:
             request = request.model_copy(update={"object" if main == SUBJECT else "region": main})
         made = yield from maker.making(request, parts, self.array, self.inherited)
         masks = yield from maker.spooling(made.region)
-        if made.kept is not None and hidden_share(masks, made.kept) > HIDDEN:
+        if made.kept is not None and hidden_share(masks, made.kept) > MAX_HIDDEN_SHARE:
             values = {"option": Option("keep")}
             maker.notes.append(Message("{option} hides the whole region; keep less", values))
         is_object = request.object is not None and not is_inverted
-        if (request.paths or self.array is not None) and takes_outlines(maker.recipe):
-            is_object = is_thing(masks.bounds, clip.frame_size[1])
+        if (request.paths or self.array is not None) and allows_object_mask(maker.recipe):
+            is_object = is_object_sized(masks.bounds, clip.frame_size[1])
         chosen, named = " or ".join(suited.names), "" if is_inverted else request.region or ""
-        is_sketch = maker.sketches(request, parts)
+        is_sketch = maker.is_approximate(request, parts)
         return Region(
             masks,
             _by_shot(masks.bounds, clip.reader.read(FLOW_SIDE)) if is_sketch else masks.bounds,
@@ -151,7 +151,7 @@ class RegionSource:
 
 
 def _by_shot(bounds: Sequence[Box | None], footage: Footage) -> list[Box | None]:
-    """Give all frames of a shot the box around all its rough masks. Those cannot tell in which frame a part is first seen."""
+    """Give every frame the union of its shot's boxes, because rough masks cannot tell in which frame a part first appears."""
     united: list[Box | None] = []
     for shot in footage.camera.shots:
         boxes = {*filter(None, bounds[shot.first : shot.first + len(shot)])}
@@ -160,7 +160,7 @@ def _by_shot(bounds: Sequence[Box | None], footage: Footage) -> list[Box | None]
 
 
 def has_world(load: Callable[[], Pack], recipe: Recipe, track: SoundTrack) -> bool:
-    """Return whether a sound would make a world of a whole frame."""
+    """Return whether a sound would replace everything except the subject, given the whole frame as its region."""
     if not (makes_worlds(recipe) and load().has_prior and load().is_described):
         return False
     shown = looks_of(track, load(), recipe.guidance.words).by_frame
@@ -174,7 +174,7 @@ def suited_regions(
     reader: FootageReader,
     kept: Sequence[MaskSpool] = (),
 ) -> SuitedRegions:
-    """Name the parts of each shot that suit what is sampled or painted, see :func:`regions_for`."""
+    """Choose the parts of each shot that suit a sampled or painted edit, see :func:`regions_for`."""
     is_drawn = recipe.effect.name or recipe.method == "drawn"
     if is_drawn or not pack.is_described or not (pack.has_prior or isinstance(pack, ReadyPack)):
         return SuitedRegions()
@@ -189,10 +189,10 @@ def regions_for(
     reader: FootageReader,
     kept: Sequence[MaskSpool] = (),
 ) -> SuitedRegions:
-    """Name the parts of each shot that suit some looks, or that suit a ready material if ``shown`` is None.
+    """Choose the parts of each shot that suit the looks, or that suit a ready-made material if ``shown`` is None.
 
-    A shot without a suitable part stays unedited if another shot has one. In a title card, only figures are
-    edited. A ready material takes a thing in front of a plain backdrop. What is kept does not count.
+    A shot without a suitable part stays unedited if another shot has one. In a title card, only figures are edited. A material
+    is applied to a lone object in front of a plain backdrop. Areas that the user protects (``kept``) are ignored.
     """
     if as_only_drawn(track, recipe):
         return SuitedRegions()
@@ -220,15 +220,15 @@ def regions_for(
         for shot, rank, region in zip(shots, ranks, regions, strict=True)
         for _ in range(len(shot))
     ]
-    # A pass either follows objects or takes parts.
+    # One sound cannot mix a tracked subject with parts of the scene.
     if SuitedRegions(tuple(by_frame)).names[0] == SUBJECT:
         return SuitedRegions(tuple(region and SUBJECT for region in by_frame))
     figures = ",".join(FOREGROUND)
     return SuitedRegions(tuple(figures if region == SUBJECT else region for region in by_frame))
 
 
-def only_burns(request: EditRequest, load: Callable[[], Pack], track: SoundTrack) -> bool:
-    """Return whether the pipeline shows nothing but flames, which stand on the ground and do not cover it."""
+def shows_only_flames(request: EditRequest, load: Callable[[], Pack], track: SoundTrack) -> bool:
+    """Return whether a sampled edit shows nothing but flames, which stand on the ground and do not cover it."""
     recipe = request.recipe
     is_free = recipe.samples_frames and recipe.region.fill == "auto"
     if not is_free or request.mask.has_region or recipe.guidance.words:
@@ -253,25 +253,25 @@ def _shows_lone_thing(shot: ShotFootage, reader: FootageReader) -> bool:
     """Return whether a shot shows something with a plain backdrop all around it, as a product photo does."""
     plain = find_backdrop(shot.picture(next(iter(shot.copies))))
     border = np.concatenate([plain[0], plain[-1], plain[:, 0], plain[:, -1]])
-    return border.mean() > PLAIN_BORDER and bool(subjects_of(shot, reader.mattes))
+    return border.mean() > MIN_BACKDROP_BORDER and bool(subjects_of(shot, reader.mattes))
 
 
 def _without_kept(reader: FootageReader, shot: ShotFootage, kept: Sequence[MaskSpool]) -> Framing:
-    """Return the framing of a shot, with the share that each part fills beside what is kept."""
-    framing, glimpses = reader.mattes.framing(shot), []
+    """Return the framing of a shot, with the protected areas subtracted from the area of each part."""
+    framing, parsed = reader.mattes.framing(shot), []
     for frame in shot.views if kept else ():
         parts = reader.mattes.parts(shot.picture(frame))
         for matte in kept:
             inside = shot.stage(frame).inside(matte[shot.first + frame])
             parts = parts * (shrink(inside, (parts.shape[2], parts.shape[1])) < 0.5)
-        glimpses.append(parts)
-    return replace(framing, shares=Framing.of(glimpses).shares) if kept else framing
+        parsed.append(parts)
+    return replace(framing, shares=Framing.of(parsed).shares) if kept else framing
 
 
 def _suited_parts(track: SoundTrack, recipe: Recipe, look: Look | None, framing: Framing) -> str:
-    """Name those of a shot's parts that suit an edit's text, or else its sound.
+    """Choose the parts of a shot that suit the text prompt, or else the sound.
 
-    Outside the pipeline, a sound that no effect draws takes the :data:`SUBJECT` of a clip that has one, and little ground.
+    If only materials are sampled, a sound without a drawn effect gets the :data:`SUBJECT` of a shot that has little ground.
     """
     if look is None:  # a ready material
         min_shares = {

@@ -1,6 +1,6 @@
 """Plan an edit again with other sounds and settings, without reading its video or making its masks again.
 
-The web app's live preview does this whenever a setting changes, and shrinks the plan to the size of its player.
+The web app's live preview does this whenever a setting changes, and downscales the plan to the size of its player.
 """
 
 import math
@@ -22,14 +22,14 @@ from soundini.rendering.placement.region import Region
 
 
 class ReadEdit:
-    """A prepared edit, whose masks are deleted when nothing refers to them any more."""
+    """A prepared edit that can be replanned. Its masks are deleted when they are garbage-collected."""
 
     def __init__(self, edit: FileEdit) -> None:
         self._edit = edit
         self._sounds: dict[int, tuple[object, LoadedSound]] = {}
 
     def planned(self, request: EditRequest, pack: Pack) -> FileEdit:
-        """Plan a request with the same part and the same masks. The result need not be closed."""
+        """Plan a request that has the same frames and masks as this edit. The result need not be closed."""
         passes = []
         for number, (alone, before) in enumerate(zip(request.each, self._edit.passes, strict=True)):
             sound = self._load(number, alone)
@@ -45,7 +45,7 @@ class ReadEdit:
         return tuple(_shrunk(pass_, size) for pass_ in passes)
 
     def _load(self, number: int, request: EditRequest) -> LoadedSound:
-        """Load the sounds of a pass, unless they are those that it had last."""
+        """Load the sounds of a pass, or reuse them if their files and settings have not changed."""
         key = request.sound, request.driven_by, request.recipe.sound
         if number not in self._sounds or self._sounds[number][0] != key:
             edit = self._edit

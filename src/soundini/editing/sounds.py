@@ -1,4 +1,4 @@
-"""Load the sounds of an edit, and place them on the clock of its video.
+"""Load the sounds of an edit, and position them on the timeline of its video.
 
 A *driver* is an optional second sound (``--driven-by``) that sets the strength of the effect, while the first says what is
 shown.
@@ -29,19 +29,19 @@ from soundini.sound.track.align import AlignedSound, PlacedSound
 from soundini.sound.track.hearing import SoundTrack
 from soundini.sound.track.timeline import Span, plays_of
 
-LONGEST_WINDOW = 10
-"""Seconds of sound around a frame that are loaded at least, and that sound encoders use at most."""
-SAME_LENGTH = 0.05
-"""Seconds by which the lengths of two tracks of one recording may differ."""
+MAX_WINDOW_SECONDS = 10
+"""Longest window of sound around a frame that any sound encoder reads. At least this much is loaded."""
+LENGTH_TOLERANCE_SECONDS = 0.05
+"""Maximum difference in length between two tracks of one recording."""
 
 
 @dataclass(frozen=True, eq=False)
 class LoadedSound:
-    """One sound of an edit. The stage that loads or hears it hands it to the next.
+    """One sound of an edit. It is passed between stages, so that it is loaded and classified only once.
 
     Args:
         driver: another sound that sets the strength of its effect.
-        track: what the ear has heard before the video was decoded, if it has listened.
+        track: its classification, if that was computed before the video was decoded.
     """
 
     placed: PlacedSound
@@ -52,7 +52,7 @@ class LoadedSound:
         """Align the sound with some frames. An earlier alignment is reused if the frames still have the same times.
 
         Args:
-            edges: second of the video at which each frame begins, and the end of the last.
+            edges: start of each frame in seconds of the video, followed by the end of the last frame.
         """
         aligned = self.placed.along(*moments_of(edges))
         if self.track is None:
@@ -63,7 +63,7 @@ class LoadedSound:
 
 
 def span_of(request: EditRequest, reader: Video, first: int, stop: int | None) -> Span:
-    """Return when the part begins and ends, in seconds."""
+    """Return the start and end of a range of frames, in seconds."""
     times: list[Fraction] = []
     try:
         for time in islice(reader.times(), first, None if stop is None else stop + 1):
@@ -84,28 +84,28 @@ def span_of(request: EditRequest, reader: Video, first: int, stop: int | None) -
 def load_sounds(request: EditRequest, reader: Video, part_start: float, span: Span) -> LoadedSound:
     """Load the sound of a request, and the one that drives its strength, if any.
 
-    The video's own sound stays in step with its frames. Another driver starts where the sound starts. If both have the same
-    length, they are taken for tracks of one recording and cut alike.
+    The video's own sound stays in sync with its frames. Any other driver starts together with the sound. If both have the same
+    length, they are treated as tracks of one recording and trimmed alike.
 
     Args:
         part_start: second of the video at which the edited part begins.
         span: seconds at which the frames that are read begin and end.
     """
     config = request.recipe.sound
-    plays = _plays(request.sound, config, reader, part_start, _skipped(request, reader.info))
-    window = LONGEST_WINDOW if request.recipe.effect.name else CONTEXT_SECONDS
+    plays = _spans(request.sound, config, reader, part_start, _to_skip(request, reader.info))
+    window = MAX_WINDOW_SECONDS if request.recipe.effect.name else CONTEXT_SECONDS
     sound = _load(request.sound, config, reader, plays, span, window)
     if request.driven_by is None:
         return LoadedSound(sound)
     config = driver_config(request)
     if request.driven_by == SELF or request.sound in (SELF, NO_SOUND):
-        plays = _plays(request.driven_by, config, reader, part_start)
-    driver = _load(request.driven_by, config, reader, plays, span, LONGEST_WINDOW)
+        plays = _spans(request.driven_by, config, reader, part_start)
+    driver = _load(request.driven_by, config, reader, plays, span, MAX_WINDOW_SECONDS)
     return LoadedSound(sound, driver)
 
 
 def driver_config(request: EditRequest) -> SoundConfig:
-    """Return the settings of the driver: those of the sound, without what only concerns the sound's own file."""
+    """Return the driver's settings: the main sound's, without the ones that apply only to the main sound's file."""
     changes: dict[str, object] = {"track": 0, "speech": "followed"}
     if not are_one_recording(request):
         changes |= {"begin": "", "end": ""}
@@ -114,12 +114,12 @@ def driver_config(request: EditRequest) -> SoundConfig:
     return request.recipe.sound.model_copy(update=changes)
 
 
-def _skipped(request: EditRequest, video: VideoInfo) -> float:
-    """Skip nothing for a photograph, which lasts as long as its sound."""
+def _to_skip(request: EditRequest, video: VideoInfo) -> float:
+    """Return the seconds of leading silence to skip: 0 for a photograph, whose video lasts as long as its sound."""
     return 0.0 if video.is_photograph else skipped_silence(request, float(video.duration or 0))
 
 
-def _plays(
+def _spans(
     name: str, config: SoundConfig, reader: Video, part_start: float, skipped: float = 0.0
 ) -> list[Span]:
     def loudest() -> float:
@@ -141,7 +141,7 @@ def _plays(
 def _load(
     name: str, config: SoundConfig, reader: Video, plays: list[Span], span: Span, window: float
 ) -> PlacedSound:
-    """Load the part of a sound that the frames need with a window around each, and all of it if it repeats."""
+    """Load the sound for ``span`` plus ``window`` seconds of context, or all of the sound if it repeats."""
     own = name == SELF
     path = reader.info.path if own else Path(name)
     used = {"track": config.track, "part": config.part}
@@ -153,7 +153,7 @@ def _load(
         begin, end = span
         around = max(config.window, window) / 2
         around = min(around, max(0.0, (SOUND_SECONDS.value - (end - begin)) / 2))
-        # a truncated video is edited as far as it goes, but the loudness of a truncated sound is unknown
+        # a truncated video is edited up to where it ends, but the loudness of a truncated sound is unknown
         needed = max(0.0, end - start) if own else None
         since = max(0.0, begin - start - around)
         used |= {"start": since, "end": max(0.0, end - start) + around, "needed": needed}
@@ -161,24 +161,24 @@ def _load(
     named = Message("sound track {track} of {file}", {"track": config.track, "file": path})
     require_audible(sound, named if config.track else path)
     if repeats:
-        return PlacedSound.playing(sound, config, plays, span[1] + LONGEST_WINDOW)
+        return PlacedSound.playing(sound, config, plays, span[1] + MAX_WINDOW_SECONDS)
     return PlacedSound(sound, config, start, partial(load_sound, path, **used))
 
 
 def are_one_recording(request: EditRequest) -> bool:
-    """Return whether the driver is another file of the same length as the sound, and so taken for one of its tracks."""
+    """Return whether the driver is another file of the same length as the sound, and so probably a track of it."""
     if {SELF, NO_SOUND} & {request.sound, request.driven_by or SELF}:
         return False
     files = (request.sound_path, Path(request.driven_by or ""))
     lengths = [contents_of(path).seconds or 0 for path in files]
-    return max(lengths) - min(lengths) < SAME_LENGTH
+    return max(lengths) - min(lengths) < LENGTH_TOLERANCE_SECONDS
 
 
 def sound_notes(request: EditRequest, video: VideoInfo) -> Iterator[Message]:
-    """Say which of several sound tracks is used, if the user did not choose one, and how a sound is cut."""
+    """Yield notes on how the sound is trimmed, and on which audio track is used if the user did not choose one."""
     if request.sound == NO_SOUND:
         return
-    if skipped := _skipped(request, video):
+    if skipped := _to_skip(request, video):
         yield note_of_silence(request.sound_path, skipped)
     config = request.recipe.sound
     if (config.begin or config.end) and are_one_recording(request):

@@ -1,4 +1,4 @@
-"""Open the footage of an edit: a video, or a photograph that becomes a film as long as the sounds."""
+"""Open the footage of an edit: a video, or a photograph that becomes a video as long as the sounds."""
 
 import math
 from collections.abc import Iterator
@@ -14,13 +14,13 @@ from soundini.media.video import Video
 from soundini.sound.track.timeline import plays_of
 
 SILENT_SECONDS = 5
-"""Length of a photograph's film if the effect has no sound."""
+"""Length of a photograph's video if the effect has no sound."""
 AFTER_LAST_ONSET_SECONDS = 2
-"""Seconds for which such a film goes on after the last of ``sound.times``."""
+"""Minimum time for which such a video continues after the last entry of ``sound.times``."""
 
 
 def open_source(request: EditRequest) -> Video:
-    """Open the video of an edit. The film of a photograph lasts until ``end``, or else until the last sound ends.
+    """Open the video of an edit. A photograph's video lasts until ``end``, or else until the last sound ends.
 
     Raises:
         SoundiniError: a file cannot be read.
@@ -30,7 +30,7 @@ def open_source(request: EditRequest) -> Video:
     if request.end is not None:
         return Photograph(request.video, _frames_before(request.end))
     first = _frames_before(request.start or "0")
-    Photograph(request.video, first)  # its errors come before those of the sounds
+    Photograph(request.video, first)  # report a bad image before a bad sound
     ends = [end for single in request.each for end in _ends(single, float(first / FRAME_RATE))]
     last = max([end for end, is_fixed in ends if is_fixed] or [end for end, _ in ends])
     return Photograph(request.video, max(first + 1, math.ceil(round(last * FRAME_RATE, 3))))
@@ -39,15 +39,15 @@ def open_source(request: EditRequest) -> Video:
 def _frames_before(text: str) -> int:
     try:
         bound = parse_moment(text)
-    except ValueError:  # reading the part says what is wrong
+    except ValueError:  # the error is reported when the range is read
         return 0
     return bound if isinstance(bound, int) else math.ceil(bound * FRAME_RATE)
 
 
 def _ends(request: EditRequest, part_start: float) -> Iterator[tuple[float, bool]]:
-    """Yield the seconds of the film at which the sounds or the effect of a request end, and whether each end is fixed.
+    """Yield the times in seconds at which the sounds or the effect of a request end, and whether each end is fixed.
 
-    A sound that loops, or an effect without a sound, has no fixed end. It goes on for as long as anything else does.
+    A sound that loops, or an effect without a sound, has no fixed end. It continues until all other sounds have ended.
     """
     config = request.recipe.sound
     times = parse_during(config.during)
@@ -64,8 +64,8 @@ def _ends(request: EditRequest, part_start: float) -> Iterator[tuple[float, bool
         )
         yield plays[-1][0] + level.seconds, number > 0 or not config.loop
     if not (request.sound or request.driven_by):
-        usual = (times[-1][0] if times else part_start) + SILENT_SECONDS
+        default_end = (times[-1][0] if times else part_start) + SILENT_SECONDS
         onsets = parse_times(config.times)
-        yield usual, False
+        yield default_end, False
         if onsets:
-            yield max(usual, onsets[-1] + AFTER_LAST_ONSET_SECONDS), True
+            yield max(default_end, onsets[-1] + AFTER_LAST_ONSET_SECONDS), True

@@ -1,7 +1,7 @@
-"""Split the pass of a soundtrack into *stems*, one for each picture that it shows.
+"""Split the pass of a soundtrack into *stems*, one for each thing that it shows in turn.
 
-A *pass* is all the work for one sound, and a *picture* is what is shown for a kind of sound. Birdsong that turns into surf gets
-one stem for a meadow and one for a sea. Each stem gets the region that its sound would have alone.
+A *pass* is all the work for one sound. Birdsong that turns into surf gets one stem for a meadow and one for a sea. Each stem is a
+pass of its own, with the region that its sound would have alone.
 """
 
 from collections.abc import Generator
@@ -26,19 +26,19 @@ from soundini.sound.track.stems import (
 
 
 def has_stems(recipe: Recipe) -> bool:
-    """Return whether a sound is split into stems. That needs ``sampling.aids``, and no text prompt, which shows one picture."""
+    """Return whether a sound is split into stems. That needs ``sampling.aids``, and no text prompt, which fixes the subject."""
     return recipe.samples_frames and recipe.sampling.aids and not recipe.guidance.words
 
 
-def heard_in_stems(track: SoundTrack, recipe: Recipe) -> SoundTrack:
-    """Prepare a track for being divided, if it will be."""
+def prepare_for_stems(track: SoundTrack, recipe: Recipe) -> SoundTrack:
+    """If a track will be split, normalise each passage's loudness, and mark knocks over an ambience to be drawn."""
     return with_own_ranges(with_drawn_knocks(track)) if has_stems(recipe) else track
 
 
 def choosing_stems(
     pass_: Pass, regions: RegionSource
 ) -> Generator[MaskMade, None, list[PlacedStem]]:
-    """Return the stems of a pass of the pipeline with the region of each, the most prominent first."""
+    """Return the stems of a pass that samples frames, each with its region, the most prominent first."""
     if not (pass_.scene_sampler and pass_.track.table):
         return []
     dynamics = pass_.scene_sampler.dynamics
@@ -55,7 +55,7 @@ def choosing_stems(
 def dividing(
     pass_: Pass, stems: list[PlacedStem], regions: RegionSource
 ) -> Generator[MaskMade, None, Pass]:
-    """Divide a pass into stems. Those with the same region share its masks. Stop iterating to cancel."""
+    """Divide a pass into stems. Stems with the same region share their masks. Stop iterating to cancel."""
     if not stems:
         return pass_
     from soundini.sampling.pictures.plan import plan_stem  # which imports torch
@@ -66,7 +66,7 @@ def dividing(
             region = yield from regions.reading(parts)
             places[parts] = Placements(pass_.footage, pass_.recipe, region)
         placements = places[parts]
-        _ = placements.has_edge  # kept for the warnings, as in plan_pass
+        _ = placements.has_edge  # cache it for the warnings, as in plan_pass
         sampler = plan_stem(pass_.sampler, stem, pass_.track, pass_.driver, placements)
         passes.append(
             replace(pass_, region=placements.region, placements=placements, sampler=sampler)
@@ -78,7 +78,7 @@ def dividing(
 
 
 def _along_stems(overlay: Cues, stems: list[Stem], effects: list[str]) -> Cues:
-    """Let a drawn overlay come and go with its stem. Daylight would otherwise flash up between rain and a night."""
+    """Fade each drawn overlay in and out with its stem. Otherwise daylight would flash between a rain stem and a night stem."""
     shares, strength = overlay.shares * ~np.isin(overlay.names, effects), overlay.strength.copy()
     for stem, effect in zip(stems, effects, strict=True):
         if effect in overlay.names:

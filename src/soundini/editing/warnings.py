@@ -14,7 +14,7 @@ from soundini.config.pointing import AT_TIMES, SAME_TIME, doubtful_comma, parse_
 from soundini.config.presets import PIPELINE
 from soundini.config.recipe import Recipe
 from soundini.editing.overlay import note_drawn
-from soundini.editing.passes import SHORTER_BY, Pass
+from soundini.editing.passes import MIN_SILENT_SECONDS, Pass
 from soundini.editing.request.edit import (
     MATERIAL_PACKS,
     PRESET_PACKS,
@@ -39,39 +39,39 @@ from soundini.sound.track.passages import NOTICED, passages, sound_doubts, timed
 from soundini.sound.track.timeline import presence
 
 MAX_LISTED = 3
-"""Passages of a sound that get a warning of one kind."""
+"""Maximum number of passages or times that one kind of warning lists."""
 MAX_SINGLE_ONSET_SECONDS = 6.0
-"""Seconds that a recording of one bang lasts at most."""
+"""Maximum length of a recording that is treated as a single bang."""
 ONSET_TOLERANCE_SECONDS = 0.25
-"""Seconds by which an onset may be heard beside the time that the user gave."""
+"""Maximum distance between a detected onset and the time that the user gave for it."""
 UNCHANGED = Message(
     "the edit has changed no frame; check its sound and its region, or choose an effect with {option}",
     {"option": Option("effect.name")},
 )
-"""Said after the last frame, whatever the cause. The other warnings name the causes that are known beforehand."""
+"""Reported after the last frame, whatever the cause. The other warnings name the causes that are known beforehand."""
 
 
 def warnings_of(
     passes: Sequence[Pass], request: EditRequest, notes: Iterable[Message]
 ) -> tuple[Message, ...]:
-    """Return all that is known to be doubtful before an edit runs. Every entrance reports this list."""
+    """Return all warnings that are known before an edit runs. Every front end reports this list."""
     surprising = (
         x for number, pass_ in enumerate(passes) for x in surprises(pass_, request, number)
     )
-    silent = (message for pass_ in passes for message in silences(pass_))
+    silent = (message for pass_ in passes for message in silence_warnings(pass_))
     return tuple(dict.fromkeys((*notes, *surprising, *silent)))
 
 
 def surprises(pass_: Pass, request: EditRequest, number: int) -> Iterator[Message]:
-    """Say why the pass of one of a request's sounds may show something other than was asked for."""
+    """Warn if the pass of sound ``number`` may show something other than was asked for."""
     yield from overruled(request, number)
     if pass_.sampler is not None and number == 0:
         yield from pass_.sampler.pack.substitutes()
-        yield from _idle_gpu(pass_.recipe)
+        yield from _idle_gpu_warning(pass_.recipe)
     yield from unused_options(pass_, request.each[number].mask)
-    yield from _stand_ins(pass_)
-    if not (pass_.others and pass_.follows_times):  # a bang with a stem of its own is meant
-        yield from _followed_rumble(pass_.driver)
+    yield from _substitutes(pass_)
+    if not (pass_.others and pass_.follows_times):  # a bang with its own stem is not noise
+        yield from _rumble_warning(pass_.driver)
     if pass_.recipe.effect.tones == "auto" and keeps_tones(pass_.cues, pass_.recipe):
         yield Message(
             "the footage is monochrome, so the effect takes its tones; {option} keeps the effect's colours",
@@ -109,7 +109,7 @@ def surprises(pass_: Pass, request: EditRequest, number: int) -> Iterator[Messag
         )
 
 
-def _idle_gpu(recipe: Recipe) -> Iterator[Message]:
+def _idle_gpu_warning(recipe: Recipe) -> Iterator[Message]:
     import torch
 
     if recipe.compute.device == "auto" and torch.backends.mps.is_available():
@@ -119,15 +119,16 @@ def _idle_gpu(recipe: Recipe) -> Iterator[Message]:
         )
 
 
-def _stand_ins(pass_: Pass) -> Iterator[Message]:
-    """Say what takes the place of something that the scene lacks, or that the prior cannot sample."""
+def _substitutes(pass_: Pass) -> Iterator[Message]:
+    """Report substitutes for what the scene lacks, such as a sky, and for what the prior cannot sample."""
     yield from (
         MISSING[part] for part in sorted({x for each in pass_.stems for x in each.missing_parts})
     )
     yield from map(note_drawn, pass_.unsampled)
 
 
-def _followed_rumble(driver: AlignedSound) -> Iterator[Message]:
+def _rumble_warning(driver: AlignedSound) -> Iterator[Message]:
+    """Warn if the edit follows a low rumble that may be microphone noise."""
     if not driver.follows_loudness or driver.config.heard_as:
         return
     if kind := driver.microphone_noise.suspected_over:
@@ -142,14 +143,14 @@ def _shows_no_effect(pass_: Pass) -> bool:
 
 
 def _is_only_speech(pass_: Pass) -> bool:
-    """Return whether a material or sampling has nothing to show."""
+    """Return whether a painted or sampled pass has nothing to show, because its sound is only speech or silence."""
     if not (_shows_no_effect(pass_) and pass_.track.table) or pass_.recipe.guidance.words:
         return False
     return all(each.effect == NO_EFFECT for each in passages(pass_.track))
 
 
 def overruled(request: EditRequest, number: int) -> Iterator[Message]:
-    """Say which of the choices for one sound another choice overrules."""
+    """Warn about options of one sound that another option overrides."""
     recipe, models = request.recipes[number], request.models
     way = way_of(recipe, models)
     words = recipe.guidance.words
@@ -202,10 +203,11 @@ def _unsuited_to_pipeline(recipe: Recipe, models: str) -> Iterator[Message]:
 
 
 def _undrawn(pass_: Pass, remedy: Option) -> Iterator[Message]:
+    """Warn about the most prominent passages whose class has no drawn effect."""
     found = passages(pass_.track) if pass_.track.table else []
-    left = [each for each in found if each.is_clear and not is_drawn(each.effect)]
-    left = [e for e in left if e.effect != NO_EFFECT and (e.is_sampled or e.weight >= NOTICED)]
-    for each in sorted(left, key=lambda passage: -passage.weight)[:MAX_LISTED]:
+    missed = [each for each in found if each.is_clear and not is_drawn(each.effect)]
+    missed = [e for e in missed if e.effect != NO_EFFECT and (e.is_sampled or e.weight >= NOTICED)]
+    for each in sorted(missed, key=lambda passage: -passage.weight)[:MAX_LISTED]:
         undrawn = Message(
             "the sound is heard as {name}, which no effect draws; {option} samples it",
             {"name": each.name, "option": remedy},
@@ -219,10 +221,10 @@ def _undrawn(pass_: Pass, remedy: Option) -> Iterator[Message]:
 
 
 def unused_options(pass_: Pass, mask: MaskRequest) -> Iterator[Message]:
-    """Say why settings, a place, times or options of the region change nothing, or may be misread."""
+    """Warn about effect settings, positions, times and region options that have no effect or may be misparsed."""
     yield from _unused_by_region(pass_, mask)
     drawn = pass_.drawing.settings.values() if pass_.drawing else ()
-    # What is sampled takes only the size of its effect.
+    # A sampled effect reads only the setting ``size``.
     has_size = pass_.has_place and not pass_.drawing
     for name in pass_.recipe.effect.settings:
         if not (has_size and name == "size") and not any(
@@ -265,7 +267,7 @@ def unused_options(pass_: Pass, mask: MaskRequest) -> Iterator[Message]:
 
 
 def _unused_by_region(pass_: Pass, mask: MaskRequest) -> Iterator[Message]:
-    """Say which options of the region have nothing to act on."""
+    """Warn about region options that have no mask to act on."""
     config, region = pass_.recipe.region, pass_.placements.region
     has_files = any(each.paths for each in (mask, *mask.corrections))
     is_found = region.chosen or mask.region or mask.object
@@ -305,8 +307,8 @@ def _unused_by_region(pass_: Pass, mask: MaskRequest) -> Iterator[Message]:
         )
 
 
-def misses(pass_: Pass) -> Iterator[Message]:
-    """Say which of the user's moments are outside the part, or too close together. The pass must hold all of the part."""
+def timing_warnings(pass_: Pass) -> Iterator[Message]:
+    """Warn about given times that lie outside the edited range or too close together. The pass must cover the whole range."""
     cues = pass_.cues
     edges = cues.edges.tolist()
     frames = range(cues.frames[0], cues.frames[-1] + 1)
@@ -388,8 +390,8 @@ def _is_out_of_sync(pass_: Pass, times: np.ndarray) -> bool:
     )
 
 
-def silences(pass_: Pass) -> Iterator[Message]:
-    """Say when the sound ends early, or why no frame is edited."""
+def silence_warnings(pass_: Pass) -> Iterator[Message]:
+    """Warn if the sound ends early, or explain why no frame is edited."""
     frames = pass_.cues.frames
     covered = frames[[box is not None for box in pass_.region.bounds]].tolist()
     audible = frames[np.flatnonzero(pass_.cues.strength)].tolist()
@@ -441,13 +443,13 @@ def silences(pass_: Pass) -> Iterator[Message]:
 
 
 def _silent_spans(driver: AlignedSound) -> Iterator[Message]:
-    """Say which times of ``sound.during`` go on after their sound."""
+    """Warn about spans of ``sound.during`` that outlast their sound."""
     if (heard := driver.loudness[0]) is None:
         return
     for begin, end in np.clip(driver.during, 0, driver.duration).tolist():
         within = heard.samples[:, round(begin * heard.sample_rate) : round(end * heard.sample_rate)]
         until = begin + replace(heard, samples=within).audible_until
-        if end - until >= SHORTER_BY:
+        if end - until >= MIN_SILENT_SECONDS:
             yield Message(
                 "nothing is heard from {until:.1f} s on, although the effect is to last until {end:.1f} s; "
                 "sound.loop=true repeats a short sound",

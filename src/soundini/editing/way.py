@@ -13,7 +13,7 @@ from soundini.editing.overview import Overview
 from soundini.editing.request.default import (
     Offer,
     effect_named,
-    find_lack,
+    find_missing_dependency,
     is_described,
     is_only_material,
 )
@@ -52,16 +52,16 @@ def choose_ways(
     offer: Offer | None = None,
     loaded: list[LoadedSound] | None = None,
 ) -> EditRequest:
-    """Return a request with the models and settings that do what it asks for. ``way_of`` reads the decision from it.
+    """Return a request with the models and settings that its sounds need. ``way_of`` reads the decision from the result.
 
-    An effect or a material that is named counts first, and then what is heard. If all materials are ready, none is sampled. A
-    sound that is partly drawn gets a second entry for its other passages. Without CLIP, those are left as they are. The
-    embedded models sample nothing, so a method that does takes other ones in any case.
+    A named effect or material takes precedence over the sound's class. If all materials are ready-made, none is sampled. A sound
+    that can only partly be drawn is added a second time, to paint its other passages; without CLIP, these stay unedited. The
+    embedded models cannot sample, so a sampling method always replaces them.
 
     Args:
-        any_models: whether the models may change. If not, nothing is heard, and what they cannot do is refused.
-        hears: whether the sounds are files that may be heard. If not, only what is named counts.
-        loaded: receives the sounds if they were heard and will be drawn, so that the edit need not hear them again.
+        any_models: whether the models may change. If not, no sound is classified, and unsupported options raise.
+        hears: whether the sounds are files that can be classified. If not, only named effects and materials are considered.
+        loaded: an output list for the classified sounds, filled if they will be drawn, so that the edit can reuse them.
 
     Raises:
         SoundiniError: two options contradict each other, an input cannot be used, or CLIP is missing and nothing can be drawn.
@@ -89,12 +89,12 @@ def choose_ways(
     named = [single for single, way in zip(request.each, ways, strict=True) if way == "material"]
     undrawn = [
         single
-        for single, found_in in zip(request.each, heard, strict=True)
-        if _needs_material(found_in)
+        for single, sound_passages in zip(request.each, heard, strict=True)
+        if _needs_material(sound_passages)
     ]
     if not named and not undrawn:
-        refuse_unread(request)  # before the settings of sampling are left behind
-        has_text = any(recipe.guidance.words for recipe in recipes)  # a text changes what is heard
+        refuse_unread(request)  # before the sampling settings are dropped
+        has_text = any(recipe.guidance.words for recipe in recipes)  # a text affects the class
         if loaded is not None and request.models == EMBEDDED and not has_text:
             loaded += sounds
         return (
@@ -102,20 +102,20 @@ def choose_ways(
             if request.models in PRESET_PACKS
             else request
         )
-    if request.models != LIGHT_PACK and all(map(_is_ready, (*named, *undrawn))):
+    if request.models != LIGHT_PACK and all(map(_has_ready_material, (*named, *undrawn))):
         return _with_models(READY_PACK, request, ways, heard)
-    if (lack := find_lack(offer)) is None:
+    if (missing := find_missing_dependency(offer)) is None:
         return _with_models(LIGHT_PACK, request, ways, heard)
-    found = [each for found_in in heard for each in found_in]
+    found = [each for sound_passages in heard for each in sound_passages]
     if named or not ([] in heard or any(each.weight and is_drawn(each.effect) for each in found)):
-        raise _needs_clip(named, found, lack["remedy"])
+        raise _needs_clip(named, found, missing["remedy"])
     return request
 
 
 def _with_names_resolved(recipe: Recipe, single: EditRequest, *, any_models: bool) -> Recipe:
     """Move the name of a material to the text, and that of an effect to ``effect.name``, wherever it was given.
 
-    Beside a sound, a name of both, such as snow, means the effect, unless the region is an object.
+    If there is a sound, a name that is both, such as snow, means the effect, unless the region is an object.
 
     Raises:
         ConfigError: the text would not be shown.
@@ -156,7 +156,7 @@ def _with_names_resolved(recipe: Recipe, single: EditRequest, *, any_models: boo
 
 
 def _names_material(recipe: Recipe, *, has_sound: bool) -> bool:
-    """Return whether the text is a material. Beside a sound, other texts choose an effect or guide the sampling of frames."""
+    """Return whether the text names a material. If there is a sound, other texts choose an effect or guide the sampling."""
     if recipe.effect.name or recipe.method not in OWN_METHODS:
         return False
     return is_described(recipe, has_sound) and (not has_sound or recipe.preset in PLAIN_PRESETS)
@@ -184,7 +184,7 @@ def _asked_way(single: EditRequest) -> Way | None:
 def _way_beside_material(single: EditRequest) -> Way | None:
     """Return the way of a sound when some sound of the edit names a material.
 
-    Its settings of sampling do not count, because it may only have inherited them from that one.
+    Its sampling settings are ignored, because it may only have inherited them from the sound with the material.
     """
     recipe = single.recipe
     if recipe.method == "drawn" or recipe.effect.name:
@@ -195,7 +195,7 @@ def _way_beside_material(single: EditRequest) -> Way | None:
 
 
 def _depends_on_sound(single: EditRequest) -> bool:
-    """Return whether a sound may need a material, by what it is or is said to be."""
+    """Return whether a sound may need a material, depending on its detected class or on ``heard_as``."""
     recipe = single.recipe
     if not single.sound or recipe.method == "drawn" or recipe.effect.name:
         return False
@@ -203,7 +203,7 @@ def _depends_on_sound(single: EditRequest) -> bool:
 
 
 def _hear(request: EditRequest, ways: Sequence[Way | None]) -> list[LoadedSound]:
-    """Load all sounds, and classify those that decide their own way."""
+    """Load all sounds, and classify those whose way is still undecided."""
     overview, listener = Overview.of(request), load_listener(EMBEDDED, request.listener)
     sounds = overview.load()
     for number, recipe in enumerate(request.recipes):
@@ -217,8 +217,8 @@ def _needs_material(heard: Sequence[Passage]) -> bool:
     return any(each.is_sampled for each in heard)
 
 
-def _is_ready(single: EditRequest) -> bool:
-    """Return whether a ready material can show a sound. Without a text, that is only so on an object, and not on a surface."""
+def _has_ready_material(single: EditRequest) -> bool:
+    """Return whether a ready material can show a sound. Without a text, this needs an object as the region, not a surface."""
     recipe = single.recipe
     if recipe.seed or recipe.method not in OWN_METHODS or is_tuned(recipe, single.models):
         return False
@@ -238,7 +238,7 @@ def _with_models(
 ) -> EditRequest:
     """Return a request for other models, with the settings that suit the way of each sound."""
     recipes, added = [], []
-    masks = (request.mask, *(more.mask for more in request.also))  # without what they inherit
+    masks = (request.mask, *(more.mask for more in request.also))  # without inherited ``keep``
     for single, way, sound_passages, mask in zip(request.each, ways, heard, masks, strict=True):
         is_partly_drawn = any(
             e.weight and e.effect != NO_EFFECT and not e.is_sampled for e in sound_passages
@@ -246,7 +246,7 @@ def _with_models(
         if way == "material" or (_needs_material(sound_passages) and not is_partly_drawn):
             recipes.append(carried_over(single.recipe, single.models, models))
             continue
-        # Settings of sampling that it cannot have inherited stay, and are refused if nothing reads them.
+        # Keep sampling settings that the sound cannot have inherited, so that they raise an error if they are unused.
         keeps_sampling = single.models == EMBEDDED and not is_tuned(request.recipe, EMBEDDED)
         drawn = carried_over(single.recipe, single.models, EMBEDDED, with_sampling=keeps_sampling)
         recipes.append(drawn if models == EMBEDDED else drawn.replace(method="drawn"))
@@ -262,7 +262,7 @@ def _with_models(
 
 
 def _needs_clip(named: Sequence[EditRequest], heard: Sequence[Passage], remedy: str) -> ModelError:
-    unready = [single for single in named if not _is_ready(single)]
+    unready = [single for single in named if not _has_ready_material(single)]
     undrawn = [each for each in heard if each.is_sampled]
     if unready or not undrawn:
         single = (unready or named)[0]

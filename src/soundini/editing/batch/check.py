@@ -1,6 +1,6 @@
 """Check the rows of a batch before any edit begins: for clashes, for earlier results, and for bad input.
 
-A *plain* row names no way of editing. It gets the paper's method, or a drawn effect on a machine that lacks the method's models.
+A *plain* row names no method, effect or material. It gets the paper's method, or a drawn effect if that is not installed.
 """
 
 import hashlib
@@ -86,7 +86,7 @@ def _file_identity(path: Path) -> tuple[int, int] | str:
 
 
 def _normal_spelling(path: Path) -> str:
-    """Return a text that is equal for all spellings that this system takes for one file."""
+    """Normalise a path, so that all spellings of one file name on this system compare equal."""
     if sys.platform == "darwin":  # ignores case, and how accents are stored
         return unicodedata.normalize("NFC", str(path)).casefold()
     return os.path.normcase(path)
@@ -99,7 +99,7 @@ def job_of(output: Path, jobs: Path) -> Path:
 
 
 class RowChecker:
-    """Checks single rows. It caches what it finds, so the inputs of the batch must not change meanwhile.
+    """Checks single rows. It caches its results, so the inputs of the batch must not change meanwhile.
 
     Args:
         jobs: the folder of the batch's jobs.
@@ -113,11 +113,11 @@ class RowChecker:
         self._forecast = memoize(self._make_forecast, OUTPUT_FIELDS)
 
     def check(self, row: Row, *, force: bool, again: bool) -> Row:
-        """Return a row with its way of editing, and with its problem, its earlier result or its forecast.
+        """Choose a row's method and models, and set its ``problem``, its earlier result (``finished``) or its ``forecast``.
 
         Args:
             force: whether the row may replace files that soundini did not write.
-            again: whether to ignore an earlier result that would be kept with a warning.
+            again: whether to redo a row whose earlier result would otherwise be kept with a warning.
         """
         is_plain = row.drawn_request is not None
 
@@ -134,7 +134,7 @@ class RowChecker:
             earlier = find_earlier(row.edit)
             if row.strength_error and not (earlier and earlier.warnings):
                 return replace(row, problem=row.strength_error)
-            # Choosing the ways needs the sound to be classified, which most finished rows are spared.
+            # Choosing the method classifies the sound, which is slow, so finished rows skip it if they can.
             if earlier is None:
                 chosen = self._choose_ways(row.edit, any_models=row.any_models)
                 chosen = chosen.model_copy(update={x: getattr(row.edit, x) for x in OUTPUT_FIELDS})
@@ -154,10 +154,10 @@ class RowChecker:
             return replace(row, problem=write_error(row.edit.output, error).message)
 
     def _choose_plain_way(self, row: Row) -> Row:
-        """Give a plain row the way of its unfinished job, or else the paper's method if this machine has it."""
+        """Give a plain row the method of its unfinished job, or else the paper's method if its models are installed."""
         fallback = DEFAULT.here().fallback
         is_drawn = fallback is not None
-        with suppress(ConfigError):  # there is no job that can be read
+        with suppress(ConfigError):  # no readable job exists
             job = read_record(job_of(row.edit.output, self._jobs))
             if job.state != "done":
                 fallback, is_drawn = None, "paper" not in job.ways
@@ -204,7 +204,7 @@ def _find_earlier_result(
     try:
         return record and _compare_with_record(request, record, models, is_plain=is_plain)
     except SoundiniError, KeyError:
-        return None  # a record of something else; the check reports errors of the edit itself
+        return None  # the record is of another edit; errors in this edit are reported later
 
 
 def _compare_with_record(
@@ -213,7 +213,7 @@ def _compare_with_record(
     """Skip a row if its output is intact and nothing that the user controls has changed.
 
     The row is skipped with a warning if it would now come out differently for other reasons: another release has other settings
-    or weights, better mattes are installed, or a plain row would take the other way.
+    or weights, better mattes are installed, or a plain row would switch between drawing and sampling.
     """
     if record.output["sha256"] != file_hash(request.output):
         return None
@@ -222,12 +222,12 @@ def _compare_with_record(
     skipped, recorded = Outcome("skipped", record.seconds["total"]), record.request
     if is_plain and ("paper" in request.ways) != ("paper" in recorded.ways):
         return replace(skipped, warnings=(_WAS_DRAWN if "paper" in request.ways else _WAS_SAMPLED,))
-    with_todays_mattes = with_mattes(request, [])
-    compared = request if request.recipe.mattes == "auto" else with_todays_mattes
+    with_current_mattes = with_mattes(request, [])
+    compared = request if request.recipe.mattes == "auto" else with_current_mattes
     is_same = compared.is_same(recorded) and record.models["sha256"] == weight_hashes(
         models.open(request), *recorded.recipes
     )
-    was_rougher = (recorded.recipe.mattes, with_todays_mattes.recipe.mattes) == ("quick", "fine")
+    was_rougher = (recorded.recipe.mattes, with_current_mattes.recipe.mattes) == ("quick", "fine")
     tracker = record.versions.get(MATTES)
     if is_same and not was_rougher and (tracker is None or tracker == follower_versions()[MATTES]):
         return skipped

@@ -1,4 +1,4 @@
-"""Turn a batch file into edit requests. Each row of the file is every video with every sound, every mask and every recipe."""
+"""Turn a batch file into edit requests. A row expands to all combinations of its videos, sounds, masks and recipes."""
 
 import glob
 import itertools
@@ -58,19 +58,19 @@ class BatchPlan:
 
 
 class _Sound(NamedTuple):
-    """The keys of a sound, and its settings by their dotted names."""
+    """The batch file's keys for one sound, and the parsed settings by their dotted names."""
 
     keys: SoundSettings
     values: dict[str, Any]
 
 
 class _Template(NamedTuple):
-    """What a row's edits with one preset or recipe file have in common.
+    """The data shared by all edits of a row that use the same preset or recipe file.
 
     Args:
         name: the value of ``{recipe}`` in the names of outputs.
         fields: the recipe and the models of the requests.
-        drawn_fields: the same for the preset ``fast``, if the paper's method is only the default.
+        drawn_fields: the fallback ``fields`` with the preset ``fast``, or None if the row chose its method explicitly.
         sounds: the first sound and those of ``also``.
     """
 
@@ -153,8 +153,8 @@ def _expand_row(
                 suffix = "" if settings.layer == "png" else f".{settings.layer}"
                 fields["layer"] = film.with_suffix(suffix) if settings.layer else None
                 request, drawn = (
-                    of_way and _make_request(fields | of_way, template, place)
-                    for of_way in (template.fields, template.drawn_fields)
+                    way_fields and _make_request(fields | way_fields, template, place)
+                    for way_fields in (template.fields, template.drawn_fields)
                 )
                 row = replace(row, request=request, drawn_request=drawn)
             except ConfigError as error:
@@ -176,7 +176,7 @@ def _make_template(recipe_name: str, settings: RowSettings, place: Place) -> _Te
         stored = _read_recipe_file(file, settings, place)
         name, dropped = file.name.split(".", 1)[0], [*dropped_from(file)]
     else:
-        # The names of outputs do not depend on the default way, or finished rows would not be found.
+        # Output names must not depend on the default method, or finished rows would not be found.
         name = recipe_name or (models if models and models in preset_names() else "fast")
         migrated = migrate("row", {"preset": recipe_name or None})
         preset, dropped = migrated.record["preset"], [*migrated.dropped]
@@ -205,7 +205,7 @@ def _make_template(recipe_name: str, settings: RowSettings, place: Place) -> _Te
 
 
 def _take_invalid_strength(values: dict[str, Any]) -> Message | None:
-    """Replace an invalid strength, and return the error. A row that was finished with such a strength must still be found."""
+    """Replace an invalid strength by 1 and return the error, so that a finished row with that strength is still recognised."""
     setting = EDIT_OPTIONS["strength"]
     try:
         with_options(Recipe(), {setting: values.get(setting, 0)})
@@ -224,7 +224,7 @@ def _find_model(name: str, place: Place) -> str:
 
 
 def _read_recipe_file(file: Path, settings: RowSettings, place: Place) -> dict[str, Any]:
-    """Read a recipe file. Its models count only if they are a built-in pack, because a folder may be outside the root."""
+    """Read a recipe file. Its models are ignored unless they are built in, because a model folder may be outside the root."""
     place.fetch(file)
     stored = read_request(file)
     if stored.get("also") and "also" not in settings.model_fields_set:
@@ -240,7 +240,7 @@ def _read_recipe_file(file: Path, settings: RowSettings, place: Place) -> dict[s
 
 
 def _read_sound(keys: SoundSettings, place: Place, dropped: list[str]) -> _Sound:
-    """Read the settings of a sound, and append the names of those that no longer exist to ``dropped``."""
+    """Read the settings of a sound, and append the names of obsolete settings to ``dropped``."""
 
     def fetch_curve(name: str) -> Path:
         place.fetch(path := place.input(name))
@@ -289,7 +289,7 @@ def _find_sounds(
 
 
 def _match_files(patterns: Sequence[str], place: Place) -> list[Path]:
-    """Return the files that patterns match, each once, without those that a pattern after ``!`` matches."""
+    """Return the distinct files that match the patterns. A pattern that starts with ``!`` excludes its matches."""
     wanted = [path for text in patterns if text[:1] != "!" for path in place.inputs(text)]
     excluded = {path for text in patterns if text[:1] == "!" for path in place.matches(text[1:])}
     return [path for path in dict.fromkeys(wanted) if path not in excluded]

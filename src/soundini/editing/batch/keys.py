@@ -17,10 +17,10 @@ from soundini.errors import ConfigError, Message
 _MASK_KEYS = [name for name in MaskRequest.model_fields if name not in ("paths", "keep", "add")]
 """Keys such as ``box`` and ``region``, which are short for a ``mask``."""
 _OTHER_VIDEO_SUFFIXES = {".mov", ".webm", ".mkv", ".avi", ".m4v", ".wmv", ".gif"}
-"""An ``output`` with such a suffix is a mistake, and not the name of a folder."""
+"""An ``output`` with one of these suffixes raises an error, instead of being treated as a folder."""
 _BETWEEN_SETTINGS = re.compile(r"\s*[;\n]\s*(?=[a-z_.]+\s*=)")
 _TIMES_BESIDE_SEMICOLON = re.compile(r'[;\t]"?times\b|\btimes"?[;\t]', re.IGNORECASE)
-"""Finds the column ``times`` in a table with semicolons or tabs, as spreadsheets save it where the comma is decimal."""
+"""Matches the column ``times`` in a table separated by semicolons or tabs, which is a sign of a locale with decimal commas."""
 _Mask = Annotated[
     Annotated[str, Tag("file")] | Annotated[MaskRequest, Tag("shape")],
     Discriminator(lambda mask: "shape" if isinstance(mask, Mapping | MaskRequest) else "file"),
@@ -93,7 +93,7 @@ class FileSettings(RowSettings):
 
 
 def read_keys(path: Path) -> tuple[str, dict[str, RowSettings | Message]]:
-    """Return the output folder, and for each row its keys or what is wrong with them, by a position such as ``line 3``."""
+    """Return the output folder, and a mapping from each row's position (``line 3``) to its keys or its error."""
     suffix = path.suffix.lower()
     try:
         text = read_text(path)
@@ -134,7 +134,7 @@ def _read_document(document: Any, path: Path) -> tuple[str, dict[str, RowSetting
 
 def _read_cells(cells: dict[str, Any], has_decimal_commas: bool) -> RowSettings | Message:
     if has_decimal_commas and re.fullmatch(r"\d+,\d+", cells.get("times", "")):
-        cells["times"] += "s"  # 1,5 stays two times, but the edit now warns that it may mean 1.5
+        cells["times"] += "s"  # still read as two times, but warns that 1,5 may mean 1.5
     if "set" in cells:
         cells["set"] = _BETWEEN_SETTINGS.split(cells["set"])
     return _read_row(cells)
@@ -155,7 +155,7 @@ def _read_row(
     shared_keys: Iterable[tuple[str, Any]] = (),
     shared_assignments: tuple[str, ...] = (),
 ) -> RowSettings | Message:
-    """Read the keys of a row, which override the shared ones, or say what is wrong with them."""
+    """Read the keys of a row, which override the shared ones, or return the error message."""
     try:
         keys = dict(shared_keys) | _expand_short_keys(row, RowSettings)
         if "output" in keys:
@@ -185,7 +185,7 @@ def read_added_sound(entry: str | dict[str, Any]) -> SoundSettings:
 def _expand_short_keys(written: Mapping[str, Any], model: type[SoundSettings]) -> dict[str, Any]:
     """Accept the options of ``soundini edit`` as keys: move ``region`` into ``mask``, and ``gain`` into ``set``.
 
-    Keys may be written as ``Heard-as``, and those that begin with # are notes. ``last_values`` warns of each value that is lost.
+    Keys may be written as ``Heard-as``, and keys that begin with # are comments. ``last_values`` warns about duplicates.
     """
     named = ((str(name), value) for name, value in written.items() if str(name)[:1] != "#")
     keys = last_values([(re.sub(r"[\s-]+", "_", name.strip().lower()), x) for name, x in named])

@@ -1,4 +1,4 @@
-"""Do slow work once for all rows of a batch that differ only in fields on which the work does not depend."""
+"""Cache slow work across the rows of a batch that differ only in irrelevant fields, such as the output path."""
 
 from collections.abc import Callable
 from typing import Any

@@ -1,4 +1,4 @@
-"""The *place* of a batch: the root folder that holds all its inputs and outputs, on this machine or at an address of fsspec.
+"""The *place* of a batch: the root folder that holds all its inputs and outputs, either local or at an fsspec URL.
 
 No path in a batch file may lead out of the root. Only the command line can name the root, so a file cannot grant itself access.
 """
@@ -21,18 +21,18 @@ from soundini.errors import ConfigError, MediaError, Option, SoundiniError, mess
 from soundini.media.png_folders import is_unchanged_export
 
 _VERSIONS = ".marks"
-"""Folder in a mirror that records the remote version of every file that was fetched."""
+"""Folder, inside the local copy of a remote root, that records the remote version of every fetched file."""
 
 
 class Place:
     """Resolve the paths of a batch file, and refuse those that lead out of its root.
 
     Args:
-        folder: relative paths begin here.
+        folder: the base of relative paths.
         root: the folder that holds every file that is read or written; None for ``folder``.
 
     Attributes:
-        url: the address of a :class:`RemotePlace`, and otherwise empty.
+        url: the URL of a :class:`RemotePlace`, and otherwise empty.
     """
 
     url = ""
@@ -47,7 +47,7 @@ class Place:
         path = self._absolute(self._find_moved(text))
         try:
             inside = path.resolve().is_relative_to(self.root)
-        except OSError, RuntimeError:  # a circle of links
+        except OSError, RuntimeError:  # a symlink loop
             inside = False
         if not inside:
             raise self._outside_error(text)
@@ -73,7 +73,7 @@ class Place:
     def matches(self, text: str) -> list[Path]:
         """Return the same paths as :meth:`inputs`, or none if nothing matches."""
         path = self.input(text)
-        if not glob.has_magic(text) or os.path.exists(path):  # noqa: PTH110 -- of any name
+        if not glob.has_magic(text) or os.path.exists(path):  # noqa: PTH110 -- accepts any name
             return [path]
         pattern = _ignore_case(PurePath(resolve_named(Path(), text)).as_posix())
         forms = {unicodedata.normalize(form, pattern) for form in ("NFC", "NFD")}
@@ -91,18 +91,18 @@ class Place:
         return folder
 
     def fetch(self, *paths: Path, missing_ok: bool = False) -> None:
-        """Update files and folders before they are read. On this machine's disks there is nothing to do."""
+        """Download files and folders before they are read. This does nothing for a local root."""
 
     def fetch_inputs(self, request: EditRequest) -> None:
-        """Update the inputs of an edit, and those of its models that are folders."""
+        """Fetch the inputs of an edit, and any models that it names by a folder."""
         models = map(Path, (request.models, request.prior, request.listener))
         self.fetch(*dict.fromkeys(request.inputs), *filter(Path.is_absolute, models))
 
     def upload(self, *paths: Path) -> None:
-        """Send finished files to the root. On this machine's disks there is nothing to do."""
+        """Upload finished files. This does nothing for a local root."""
 
     def _find_moved(self, text: str) -> str:
-        """Look for a file with an absolute path near the batch file too, because both may have been moved."""
+        """If an absolute path no longer exists, search near the batch file, because the project may have been moved."""
         _check_encoding(text)
         is_absolute = bool(PureWindowsPath(text).anchor) and "\0" not in text
         return find_named(self.folder, text) if is_absolute else text
@@ -118,7 +118,7 @@ class Place:
         return path
 
     def name_folder(self, folder: Path) -> str:
-        """Name a folder relative to the root."""
+        """Return the path of a folder relative to the root, or only its name if it is outside."""
         inside = folder.is_relative_to(self.root)
         return folder.relative_to(self.root).as_posix() if inside else folder.name
 
@@ -178,13 +178,13 @@ def output_path(folder: Path, name: str) -> Path:
 
 
 class RemotePlace(Place):
-    """A folder at an address, such as a bucket. Its ``root`` is a *mirror*: a local copy of what is read, in soundini's home.
+    """A remote folder, such as a bucket. Its ``root`` is a *mirror*: a local copy of what is read, in soundini's home.
 
     Files are fetched when they are read, and again after they changed. Outputs are uploaded under a temporary name, and renamed
     when they are complete. Remote names that would lead out of the mirror are ignored.
 
     Args:
-        url: such as ``s3://bucket/project``. Each kind of address needs its own package for fsspec.
+        url: such as ``s3://bucket/project``. Each protocol needs its own fsspec package.
     """
 
     def __init__(self, url: str) -> None:
@@ -221,14 +221,14 @@ class RemotePlace(Place):
         return sorted(path for path in paths if sidecar_path(path) not in neighbours)
 
     def _find_moved(self, text: str) -> str:
-        """Return the path as it is: the mirror may hold another file of that name."""
+        """Return the path unchanged, because a search could find a different file of the same name in the mirror."""
         return text
 
     def fetch(self, *paths: Path, missing_ok: bool = False) -> None:
-        """Fetch what changed, and delete from the mirror what no longer exists at the address."""
+        """Fetch what changed, and delete from the mirror what no longer exists remotely."""
         for path in paths:
             with self._reporting_errors(self._relative(path)):
-                self._files.invalidate_cache()  # fsspec remembers what folders held
+                self._files.invalidate_cache()  # fsspec caches folder listings
                 if self._files.isdir(self._remote(path)):
                     names = self._files.find(self._remote(path))
                     files = {file for name in names if (file := self._local(name))}
@@ -254,12 +254,12 @@ class RemotePlace(Place):
                 delete_own(path, re.escape(path.name))
 
     def upload(self, *paths: Path) -> None:
-        """Upload files. Each appears whole or not at all."""
+        """Upload files. Each upload is atomic."""
         for path in paths:
             target = PurePosixPath(self._remote(path))
             partial = str(target.with_name(f".{target.name}.{secrets.token_hex(4)}.part"))
             with self._reporting_errors(self._relative(path)):
-                # A bucket has no folders, and may refuse to make any. The upload fails if one is really missing.
+                # A bucket has no folders, and may refuse to make any. If a folder is really needed, the upload fails.
                 with suppress(Exception):
                     self._files.makedirs(str(target.parent), exist_ok=True)
                 try:

@@ -11,23 +11,23 @@ from soundini.events import EditEvent
 
 @dataclass(frozen=True)
 class Begun:
-    """A row begins, or is resumed."""
+    """Event: a row is started or resumed."""
 
 
 @dataclass(frozen=True)
 class Lost:
-    """A worker of a cluster died while it had the row."""
+    """Event: a cluster worker died while it was editing the row."""
 
     why: str
 
 
 @dataclass(frozen=True)
 class Outcome:
-    """The last event of a row.
+    """Event: a row has ended.
 
     Args:
-        state: ``skipped`` rows were done before.
-        seconds: wall time of the edit, with the time before it was resumed.
+        state: ``skipped`` if an earlier run had finished the row.
+        seconds: wall time of the edit, including earlier runs if it was resumed.
     """
 
     state: Literal["done", "skipped", "failed"]
@@ -44,7 +44,7 @@ class Forecast(NamedTuple):
 
     Args:
         mattes: ``quick`` or ``fine``.
-        seconds: a guess of the time of the paper's method, or 0.
+        seconds: estimated run time of the paper's method, or 0 if it is unknown.
         plan: a line for each passage of the sound that the paper's method will paint.
     """
 
@@ -66,12 +66,12 @@ class Row:
         recipe_file: the file that its settings were read from.
         problem: why it cannot be edited.
         number: counted from 1.
-        any_models: whether the row leaves the choice of the models to the check.
+        any_models: whether the check may choose the models.
         dropped: the settings of the row or of its recipe file that no longer exist.
-        drawn_request: the edit by the preset ``fast``, if ``request`` has the paper's method only by default. The check keeps
-            one of the two.
+        drawn_request: the fallback edit with the preset ``fast``, if ``request`` uses the paper's method only by default. The
+            check keeps one of the two.
         strength_error: why its strength is invalid. It becomes the ``problem``, unless an earlier result is kept.
-        fallback: why the check kept ``drawn_request``, if the machine lacks the paper's method.
+        fallback: the warning if the check chose ``drawn_request`` because the models of the paper's method are missing.
         finished: the earlier result, if the row need not be edited again.
     """
 

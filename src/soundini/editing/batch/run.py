@@ -34,7 +34,7 @@ class LocalBatch:
         self._models = ModelCache() if models is None else models
 
     def check(self, *, force: bool = True, again: bool = False) -> Iterator[Row]:
-        """Check every row against all others, and as :meth:`RowChecker.check` does. Yield the rows in any order."""
+        """Check the rows for clashes, and each with :meth:`RowChecker.check`. Yield the rows in any order."""
         rows = find_clashes(self.batch.rows)
         yield from (row for row in rows if row.problem)
         yield from self._check([row for row in rows if not row.problem], force=force, again=again)
@@ -51,7 +51,7 @@ class LocalBatch:
         for row in rows:
             if row.finished is None:
                 continue
-            # A kill can leave the job of a finished row. The job of a row that is kept with a warning may be its remake.
+            # Delete a job that a killed process left behind. If the row has a warning, the job may be a redo, so it stays.
             if not row.finished.warnings:
                 _delete_job_if(job_of(row.edit.output, self.jobs), "interrupted", "failed")
             manifest.add(row, row.finished)
@@ -81,20 +81,20 @@ def edit_row(
     place: Place,
     models: ModelCache,
     jobs: Path,
-    patience: float = LOCK_WAIT_SECONDS,
+    timeout: float = LOCK_WAIT_SECONDS,
 ) -> Generator[EditEvent, None, Outcome]:
     """Edit a row, or resume its job, and return how it ended. Errors become a failed outcome.
 
     Args:
-        patience: seconds to wait for a job that another process holds. A lost worker may still be running.
+        timeout: seconds to wait for the job's lock. A worker that is presumed dead may still hold it.
     """
     try:
-        refuse_links(request.output, place.root)  # again, because much time may have passed
+        refuse_links(request.output, place.root)  # recheck: the first check may be old
         make_folder_of(request.output)
         place.fetch_inputs(request)
         folder = job_of(request.output, jobs)
-        _delete_job_if(folder, "done")  # the check has refused that job's result
-        job, edit = yield from Job.beginning(request, folder, models.open(request), patience)
+        _delete_job_if(folder, "done")  # the check found its result outdated
+        job, edit = yield from Job.beginning(request, folder, models.open(request), timeout)
         event = None
         with job, closing(edit), closing(job.run(edit)) as events:
             for event in events:
@@ -105,7 +105,7 @@ def edit_row(
         return Outcome("done", event.seconds, warnings=event.warnings)
     except SoundiniError as error:
         why = str(error)
-    except Exception as error:  # out of memory, or a defect; other rows may still work
+    except Exception as error:  # out of memory, or a bug; other rows may still work
         why = f"{type(error).__name__}: {error}"
     return Outcome("failed", error=" ".join(why.split()))
 
@@ -151,5 +151,5 @@ class Manifest:
         self._place.upload(self._path)
 
     def _relative(self, path: str | Path) -> str:
-        """Name a file relative to the manifest, so that the folder can be moved as a whole."""
+        """Return a path relative to the manifest, so that the folder can be moved as a whole."""
         return Path(os.path.relpath(path, self._path.parent)).as_posix()

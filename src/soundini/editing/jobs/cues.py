@@ -1,4 +1,4 @@
-"""Store the cue sheets of a job, so that a resumed edit goes on as it began, even after an update of soundini.
+"""Store the cue sheets of a job, so that a resumed edit matches its finished part, even after an update of soundini.
 
 A *cue sheet* holds the level, the onsets and the layout of the scene for each frame of one sound. A layout's *sites* are the
 positions at which effects stand.
@@ -19,14 +19,14 @@ from soundini.kit.layout import SceneMap, ShotLayout
 from soundini.rendering.cues.sheet import BY_FRAME, Cues
 
 SITES = "sites"
-"""Start of the file name of an outdated cue sheet, of which only the sites are still used."""
+"""File name prefix of an outdated cue sheet. Only its sites are reused."""
 _ARRAY_FIELDS = ("velocities", *BY_FRAME)
 _MAP_FIELDS = ("open", "low", "walls", "waters")
 _LAYOUTS = TypeAdapter(list[ShotLayout], config=ConfigDict(arbitrary_types_allowed=True))
 
 
 def stored_cues(cues: Cues, folder: Path, number: int) -> Cues:
-    """Return the cue sheet that a job holds for one of its sounds. If it is missing or damaged, store and return ``cues``."""
+    """Load the stored cue sheet of a job's sound ``number``. If it is missing or damaged, store and return ``cues``."""
 
     def unpack(arrays: Arrays, facts: Facts) -> Cues | None:
         layouts = unpack_layouts(arrays, facts) if facts["has_layouts"] else ()
@@ -53,7 +53,7 @@ def stored_cues(cues: Cues, folder: Path, number: int) -> Cues:
 
 
 def keep_only_sites(folder: Path) -> None:
-    """Make a job write its cue sheets anew, but leave each effect at its position."""
+    """Mark a job's cue sheets as outdated, so that they are recomputed but each effect keeps its position."""
     for path in folder.glob("cues-*.safetensors"):
         with writing(path):
             rename_over(path, path.with_name(path.name.replace("cues", SITES)))
@@ -61,21 +61,21 @@ def keep_only_sites(folder: Path) -> None:
 
 def pack_layouts(layouts: Sequence[ShotLayout]) -> tuple[Arrays, Facts]:
     """Turn layouts into arrays and JSON values. The frames of a shot share their maps, so each map is stored once."""
-    numbers: dict[SceneMap, int] = {}
+    indices: dict[SceneMap, int] = {}
     frames = [
         vars(layout)
-        | {name: numbers.setdefault(getattr(layout, name), len(numbers)) for name in _MAP_FIELDS}
+        | {name: indices.setdefault(getattr(layout, name), len(indices)) for name in _MAP_FIELDS}
         for layout in layouts
     ]
     arrays = {}
-    for scene_map, number in numbers.items():
+    for scene_map, number in indices.items():
         arrays[f"values{number}"] = scene_map.values
         arrays[f"first{number}"] = scene_map.first
     return arrays, {"frames": frames}
 
 
 def unpack_layouts(arrays: Arrays, facts: Facts) -> list[ShotLayout]:
-    """Read what :func:`pack_layouts` returned, and raise a LookupError, TypeError or ValueError for anything else."""
+    """Invert :func:`pack_layouts`. Malformed data raises a LookupError, TypeError or ValueError."""
 
     @cache
     def unpack_map(number: int) -> SceneMap:

@@ -1,7 +1,7 @@
-"""Store how a job classified its sounds and what it chose to show, so that its samples still fit after an update of soundini.
+"""Store how a job classified its sounds and what it chose to show, so that it resumes consistently after an update of soundini.
 
-A *pass* edits by one sound. It has a *stem* for each picture that the sound calls for, such as a sea and then a fire. A *look*
-describes such a picture, and a *staging* says how a shot shows it.
+A *pass* is all the work for one sound. It has a *stem* for each thing that the sound shows in turn, such as a sea and then a
+fire. A *look* describes such a thing, and a *staging* says how it is fitted into a shot.
 """
 
 from dataclasses import fields, replace
@@ -34,12 +34,12 @@ _FLOWING = TypeAdapter(list[Flowing])
 
 
 def read_decided(folder: Path, number: int, frames: int) -> Decided | None:
-    """Return what a job decided about one of its sounds, or None if that file is missing or damaged."""
+    """Load the stored classes and regions of a job's sound ``number``, or return None if the file is missing or damaged."""
     return read_if_intact(_file_of(folder, number), partial(_unpack_decided, frames=frames))
 
 
 def with_stored_hearing(sound_pass: Pass, folder: Path, number: int) -> Pass:
-    """Return a pass whose samplers have the targets and the motion with which its job began. A new job stores them."""
+    """Restore a pass's guidance targets and motion curves from its job. If none are stored yet, store the current ones."""
 
     def restore(arrays: Arrays, facts: Facts) -> Pass | None:
         if not _unpack_decided(arrays, facts, len(sound_pass.cues)):
@@ -146,5 +146,5 @@ def _restore_sampler(stem: Pass, arrays: Arrays, facts: Facts) -> Pass:
 
 
 def _with_flames(looks: list[Look]) -> list[Look]:
-    """Add the look under which all kinds of flames are staged."""
+    """Append the generic look ``flames``, under which the sampler looks up the staging of fires."""
     return [*looks, LOOKS["flames"]]

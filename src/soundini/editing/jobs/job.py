@@ -44,11 +44,11 @@ from soundini.models.pack import Pack
 from soundini.models.store import OWN_ENCODERS, OWN_SOUND_ENCODER
 
 LOCK_WAIT_SECONDS = 0.5
-"""Processes that only check whether a job is running hold its lock briefly."""
+"""Default timeout for a job's lock. It is not 0, because a process that only checks the job's status holds the lock briefly."""
 SECONDS_BETWEEN_STATES = 5.0
 _LOCK = "lock"
 _WINDOW_FILES = r"(\d{5,}|[a-z]+(-\d+){1,2})\.safetensors"
-"""Pattern for the names in the folder of windows. soundini deletes only files that it has named."""
+"""Pattern for the file names in the folder of windows. Only files that match are ever deleted."""
 _JOB_FILES = "|".join(
     (*map(re.escape, (STATE, RECORD, LOG, LOSSES)), Path(RECORD).stem + ORIGINALS)
 )
@@ -106,17 +106,17 @@ class Job:
         return cls(folder, record, lock)
 
     @classmethod
-    def open(cls, folder: Path, patience: float = LOCK_WAIT_SECONDS) -> Job:
-        """Open an existing job, and store its record in today's format.
+    def open(cls, folder: Path, timeout: float = LOCK_WAIT_SECONDS) -> Job:
+        """Open an existing job, and migrate its record to the current format.
 
         Args:
-            patience: seconds to wait for another process that uses the job.
+            timeout: seconds to wait for another process that uses the job.
 
         Raises:
             ConfigError: there is no job, it is damaged, or another process uses it.
         """
         read_record(folder)  # so that no lock is left in a folder without a job
-        lock = _take_lock(folder, patience)
+        lock = _take_lock(folder, timeout)
         with on_failure(lock.release):
             job = cls(folder.absolute(), read_record(folder), lock)
             if job.record.state == "done":
@@ -124,21 +124,21 @@ class Job:
             if is_outdated(job.folder / RECORD):
                 # The migration restarts a job whose work does not fit this release.
                 if job.record.is_restarted and not job.record.versions:
-                    job._forget_work(keeps_sites={*job.record.ways} == {"effect"})
+                    job._discard_samples(keeps_sites={*job.record.ways} == {"effect"})
                 job.update()
         return job
 
     @classmethod
     def beginning(
-        cls, request: EditRequest, folder: Path, pack: Pack, patience: float = LOCK_WAIT_SECONDS
+        cls, request: EditRequest, folder: Path, pack: Pack, timeout: float = LOCK_WAIT_SECONDS
     ) -> Generator[MaskMade, None, tuple[Job, FileEdit]]:
         """Open the job of an edit in a folder, or create it.
 
         Args:
             request: the edit, with absolute paths.
-            folder: the job's folder. The job of another edit in it is deleted, and one that cannot be read is set aside. An
-                unfinished job of another release keeps its log, and takes this edit.
-            patience: seconds to wait for a job that another process uses.
+            folder: the job's folder. A job for another edit is deleted, and an unreadable job is renamed. An unfinished job
+                of another release is restarted with this edit, and keeps its log.
+            timeout: seconds to wait for a job that another process uses.
 
         Returns:
             The locked job, and the prepared edit. Close both.
@@ -148,9 +148,9 @@ class Job:
         """
         notes = []
         if _is_unreadable(folder):
-            notes.append(_set_aside(folder, patience))
+            notes.append(_set_aside(folder, timeout))
         elif (folder / RECORD).exists():
-            job = cls.open(folder, patience)
+            job = cls.open(folder, timeout)
             with on_failure(job.close):
                 record = job.record
                 if record.fits(request, pack):
@@ -171,7 +171,6 @@ class Job:
         self.close()
 
     def close(self) -> None:
-        """Release the job for other processes."""
         self._lock.release()
 
     @property
@@ -185,7 +184,7 @@ class Job:
         self.record = self.record.model_copy(update=changes)
         self.record.write(self.folder)
 
-    def _forget_work(self, *, keeps_sites: bool = False) -> None:
+    def _discard_samples(self, *, keeps_sites: bool = False) -> None:
         """Delete what was sampled. Call it before the record changes, or a kill could leave windows that do not fit the record.
 
         Args:
@@ -197,18 +196,18 @@ class Job:
         delete_own(self.folder / LOSSES, _JOB_FILES)
 
     def _restart_as(self, request: EditRequest) -> None:
-        """Give the job another edit. :meth:`preparing` then fills in the rest of the record."""
-        self._forget_work()
+        """Restart the job with another request. :meth:`preparing` then fills in the rest of the record."""
+        self._discard_samples()
         reset = {"weights": {}, "versions": {}, "plugins": {}, "is_restarted": True}
         self.update(request=request, ways=request.ways, inputs=hash_inputs(request), **reset)
 
     def preparing(
         self, output: Path | None = None, pack: Pack | None = None, moved_to: Path | None = None
     ) -> Generator[MaskMade, None, FileEdit]:
-        """Prepare the rest of the edit. Stop iterating to cancel.
+        """Prepare the job's edit for resuming. Stop iterating to cancel.
 
-        If an update has changed soundini's own weights, the finished part is kept, and the new weights do the rest. The notes of
-        the edit report this, and name the packages whose version has changed.
+        If an update has changed soundini's own weights, the finished part is kept, and the rest uses the new weights. The
+        edit's notes report this, and name the packages whose version has changed.
 
         Args:
             output: a new path for the video, or None to keep the job's.
@@ -225,13 +224,13 @@ class Job:
         self._refuse_changes(changed_names(inputs, hash_inputs(request)))
         numbers = range(len(request.each))
         decided = [read_decided(self.folder / WINDOWS, n, record.frames) for n in numbers]
-        as_begun = keeping_silence(request) if played_silence(record.versions) else request
-        edit = yield from preparing_edit(as_begun, pack, decided=decided)
+        as_recorded = keeping_silence(request) if played_silence(record.versions) else request
+        edit = yield from preparing_edit(as_recorded, pack, decided=decided)
         notes = [*moves.notes, *edit.notes, *dropped_notes(record.dropped)]
         with on_failure(edit.close):
             if record.versions:
                 weights = weight_hashes(edit.pack, *edit.request.recipes)
-                notes += self._check_weights(edit.pack, weights, has_heard=all(decided))
+                notes += self._check_weights(edit.pack, weights, has_stored_classes=all(decided))
                 notes += _report_updates(record.versions, edit.versions)
                 if weights != record.weights or request != record.request:
                     self.update(request=request, weights=weights, inputs=inputs)
@@ -242,17 +241,17 @@ class Job:
         return replace(edit, notes=tuple(notes))
 
     def _check_weights(
-        self, pack: Pack, weights: dict[str, str], *, has_heard: bool
+        self, pack: Pack, weights: dict[str, str], *, has_stored_classes: bool
     ) -> list[Message]:
         """Refuse weights that the user has changed, and return a note if an update has changed soundini's own.
 
         Args:
-            has_heard: whether the job has stored the classification of all its sounds.
+            has_stored_classes: whether the job has stored the classification of all its sounds.
         """
         changed = changed_names(self.record.weights, weights)
         self._refuse_changes([name for name in changed if not pack.is_shipped(name)])
         # The encoders no longer matter once their results are stored.
-        if {*changed} <= {*(OWN_ENCODERS if has_heard else [OWN_SOUND_ENCODER])}:
+        if {*changed} <= {*(OWN_ENCODERS if has_stored_classes else [OWN_SOUND_ENCODER])}:
             return []
         delete_own(self.folder / STATE, _JOB_FILES)  # each window needs a single set of weights
         return [
@@ -280,7 +279,7 @@ class Job:
     def run(
         self, edit: FileEdit, seconds_between_states: float = SECONDS_BETWEEN_STATES
     ) -> Generator[EditEvent]:
-        """Do the rest of the edit.
+        """Run the remaining part of the edit.
 
         It can be stopped or killed at any time and resumed later. The output has the same bytes, however often it was stopped.
         Once the output is written, the windows are deleted.
@@ -289,7 +288,7 @@ class Job:
             seconds_between_states: minimum time between two saved states of the running window.
 
         Yields:
-            The events of :func:`soundini.editing.files.run_edit`, without those of steps and windows that were finished before.
+            The events of :func:`soundini.editing.files.run_edit`, except for steps and windows that an earlier run finished.
         """
         log, token = JobLog(self.folder), self.record.token
 
@@ -339,7 +338,7 @@ class Job:
 
 
 def _report_updates(before: dict[str, str], installed: dict[str, str]) -> list[Message]:
-    """Say which packages have another version than when a job began."""
+    """Return a note that lists the packages whose version has changed since a job began."""
     changes = ", ".join(
         f"{package} {version} -> {installed.get(package)}"
         for package, version in before.items()
@@ -360,9 +359,9 @@ def _is_unreadable(folder: Path) -> bool:
     return False
 
 
-def _set_aside(folder: Path, patience: float) -> Message:
-    """Rename the folder of a job that nobody uses, and say so."""
-    _take_lock(folder, patience).release()
+def _set_aside(folder: Path, timeout: float) -> Message:
+    """Rename an unreadable job's folder out of the way once it is unlocked, and return a note about it."""
+    _take_lock(folder, timeout).release()
     aside = folder.with_name(f"{folder.name}-unreadable-{secrets.token_hex(2)}")
     with writing(aside):
         rename_over(folder, aside)
@@ -388,7 +387,7 @@ def delete_job(folder: Path) -> None:
 
 
 def _drop_work(folder: Path, window_files: str = _WINDOW_FILES) -> None:
-    """Delete the finished windows and the state, not the record."""
+    """Delete the finished windows and the saved sampler state, but not the record."""
     delete_own(folder / WINDOWS, window_files)
     for path in (folder / STATE, *folder.glob(".*.part*")):
         delete_own(path, _JOB_FILES)
@@ -403,12 +402,12 @@ def is_running(folder: Path) -> bool:
     return False
 
 
-def _take_lock(folder: Path, patience: float = LOCK_WAIT_SECONDS) -> FileLock:
+def _take_lock(folder: Path, timeout: float = LOCK_WAIT_SECONDS) -> FileLock:
     held = Message(
         "another process is working on the job {job}; wait for it, or stop it first",
         {"job": folder.name},
     )
-    return take_lock(folder / _LOCK, held, patience)
+    return take_lock(folder / _LOCK, held, timeout)
 
 
 def _new_folder(stem: str) -> Path:

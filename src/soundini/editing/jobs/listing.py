@@ -29,7 +29,7 @@ class JobStatus:
         state: ``interrupted`` if it was stopped or killed, ``damaged`` if its record cannot be read, ``newer`` if a later
             release wrote it.
         record: the job's record, or None if it cannot be read.
-        progress: the share of its sampling steps that is done. A job without steps has 0 until it ends.
+        progress: the fraction of its sampling steps that is done. A job without steps has 0 until it ends.
         age: seconds since it was created.
         size: bytes on disk.
     """

@@ -1,4 +1,4 @@
-"""The two logs of a job: its attempts as JSON lines, and the losses of every sampling step as CSV."""
+"""The two logs of a job: its starts, stops and failures as JSON lines, and the losses of every sampling step as CSV."""
 
 import csv
 import io
@@ -42,7 +42,7 @@ class JobLog:
             csv.writer(file).writerows(rows)
 
     def _drop_losses_from(self, event: StepDone) -> None:
-        """Write the file again, without the rows of the event's window from its step on."""
+        """Rewrite the file without the rows that will be repeated: those of the event's window, at or after its step."""
         rows = self._read_losses()
         kept = [row for row in rows if int(row[1]) != event.window or int(row[0]) < event.step]
         text = io.StringIO(newline="")
@@ -67,7 +67,7 @@ def last_step(folder: Path) -> int:
 
 
 def _read_plain_file(path: Path) -> str:
-    """Read a text. A missing file, a link or a pipe counts as empty."""
+    """Read a text file. Return "" for a missing file, a link or a pipe."""
     with suppress(OSError):
         if stat.S_ISREG(path.lstat().st_mode):
             return path.read_text(encoding="utf-8", errors="replace")

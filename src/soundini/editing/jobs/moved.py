@@ -15,7 +15,7 @@ from soundini.errors import ConfigError, MediaError, Message, Option
 
 @dataclass(frozen=True)
 class Moves:
-    """The new path of each input that was moved, by its old path."""
+    """A mapping from the old path of each moved input to its new path."""
 
     found: Mapping[Path, Path]
 
@@ -37,12 +37,12 @@ class Moves:
             raise MediaError(
                 "{folder}: no such folder; name the one with the inputs", folder=moved_to
             )
-        here = (moved_to or Path.cwd()).absolute()
+        search_folder = (moved_to or Path.cwd()).absolute()
         found = {}
         for old in dict.fromkeys(path for path in request.inputs if not path.exists()):
-            candidates = _candidates(old, here, job, any_name=moved_to is not None)
+            candidates = _candidates(old, search_folder, job, any_name=moved_to is not None)
             same = (new for new in candidates if _has_content(new, old, hashes))
-            found[old] = next(same, Path(find_named(here, str(old))))
+            found[old] = next(same, Path(find_named(search_folder, str(old))))
             if not found[old].exists():
                 raise MediaError(
                     "{file}: no such file; if it was moved, name its folder with {option}",
@@ -64,9 +64,9 @@ class Moves:
         }
 
     def update_request(self, request: EditRequest) -> EditRequest:
-        """Return a request with the new paths. Outputs and models move along if their folder is gone.
+        """Return a request with the new paths. Outputs and models move with the inputs if their folder is gone.
 
-        Outputs stay if they would replace a file that soundini did not write.
+        Outputs keep their old paths if the new ones would overwrite a file that soundini did not write.
         """
         if not self.found:
             return request
@@ -87,19 +87,19 @@ class Moves:
         return changed
 
 
-def _candidates(old: Path, here: Path, job: Path, *, any_name: bool) -> Iterator[Path]:
-    """Yield where an input may be now: near ``here`` or the job, or in a renamed folder.
+def _candidates(old: Path, search_folder: Path, job: Path, *, any_name: bool) -> Iterator[Path]:
+    """Yield possible new paths of an input: near ``search_folder`` or the job, or in a renamed folder.
 
     Args:
         any_name: whether the file itself may have been renamed.
     """
-    for folder in (here, job.parent):
+    for folder in (search_folder, job.parent):
         yield Path(find_named(folder, str(old)))
     ancestor = next((parent for parent in old.parents if parent.exists()), old.parent)
     below_renamed = old.relative_to(ancestor).parts[1:]
     if below_renamed:
         yield from (folder.joinpath(*below_renamed) for folder in _list_folder(ancestor))
-    for path in _list_folder(here):
+    for path in _list_folder(search_folder):
         yield path / old.name
         if any_name and path.suffix == old.suffix:
             yield path
@@ -124,7 +124,7 @@ def _has_content(new: Path, old: Path, hashes: Mapping[str, str]) -> bool:
 
 
 def _moved_folder(old: Path, new: Path) -> tuple[Path, Path]:
-    """Return the folder that was moved with a file, before and after."""
+    """Infer from a file's old and new path which parent folder was moved, and return that folder's old and new path."""
     old, new = Path(os.path.normpath(old.parent)), new.parent
     while old.name and old.name == new.name and not old.parent.exists():
         old, new = old.parent, new.parent
@@ -132,6 +132,6 @@ def _moved_folder(old: Path, new: Path) -> tuple[Path, Path]:
 
 
 def _follow_moves(path: Path, moves: Mapping[Path, Path]) -> Path:
-    """Return the new path of a file that was moved itself or with a folder, and any other path as it is."""
+    """Return the new path of a file if it or a parent folder was moved, and otherwise the path unchanged."""
     moved = (new / path.relative_to(old) for old, new in moves.items() if path.is_relative_to(old))
     return next(moved, path)

@@ -1,4 +1,4 @@
-"""Store how a job divides its frames into windows, so that the finished windows still fit after an update of soundini."""
+"""Store how a job divides its frames into sampling windows (its *plan*), so that they stay the same after an update."""
 
 from dataclasses import replace
 from functools import partial
@@ -15,21 +15,21 @@ from soundini.sampling.windows.plan import PlanEntry
 
 _PLAN = TypeAdapter(list[PlanEntry])
 type _Sites = dict[str, list[ShotLayout]]
-"""Where an effect stands in each frame of a shot, by a name made of the effect and the shot."""
+"""The position of an effect in each frame of a shot. The key names the effect and the shot."""
 
 
 def with_stored_plan(sound_pass: Pass, path: Path) -> Pass:
-    """Return a pass with the plan and the effects' positions from a file. If it is missing or damaged, store the pass's own.
+    """Restore a pass's plan and effect positions from a file. If the file is missing or damaged, store the current plan.
 
     The positions in a shot are added to the file when the edit reaches that shot, so that its later windows agree with the
     finished ones.
     """
     sampler = sound_pass.sampler
-    if sampler is None or sound_pass.painting is not None:  # a texture fits any window
+    if sampler is None or sound_pass.painting is not None:  # textures need no fixed plan
         return sound_pass
     plan, sites = read_if_intact(path, _unpack) or ([], {})
     if not plan or plan[-1].window.stop != len(sound_pass.cues):
-        # The cuts of a stored cue sheet may not be those that were found today.
+        # The cuts of a stored cue sheet may differ from the cuts that this run has detected.
         sampler = sampler.planned(sound_pass.recipe, sound_pass.region.bounds)
         plan, sites = [*sampler.plan], {}
         _write(path, plan, sites)

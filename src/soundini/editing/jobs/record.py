@@ -1,4 +1,4 @@
-"""Read and write ``job.json``, the record of a job. A resumed job is compared with it."""
+"""Read and write ``job.json``, the record of a job. It is used to detect changes before a job is resumed."""
 
 from datetime import datetime
 from pathlib import Path
@@ -24,19 +24,19 @@ class JobRecord(BaseModel):
 
     Args:
         format: see :data:`soundini.config.migration.records.FORMAT`.
-        token: identifier of the job, which stays when its folder is renamed.
+        token: identifier of the job, which does not depend on the name of its folder.
         created: UTC time, ISO 8601.
         request: the edit, with absolute paths.
         ways: for each sound, whether it is drawn, painted as a material, or sampled.
         inputs: SHA-256 of every input file.
         weights: SHA-256 of every weight file.
-        versions: versions of all packages that influence the output. Empty while the job waits to start again.
+        versions: versions of all packages that influence the output. Empty between a restart and the next preparation.
         plugins: the effects from other packages, by their names.
         steps: total number of network evaluations.
         state: ``open``, ``failed`` if the last attempt ended with an error, or ``done``.
         ended: UTC time of the end or the failure, ISO 8601.
         is_restarted: whether another release began it, and its work could not be kept.
-        dropped: the settings that it lost by a migration.
+        dropped: the names of obsolete settings that a migration removed.
     """
 
     model_config = ConfigDict(extra="forbid", frozen=True)
@@ -131,5 +131,4 @@ def record_fields(edit: FileEdit) -> dict[str, Any]:
 
 
 def changed_names(before: dict[str, str], now: dict[str, str]) -> list[str]:
-    """List the names whose hashes differ or are missing, sorted."""
     return sorted(name for name in before | now if before.get(name) != now.get(name))

@@ -14,7 +14,7 @@ type Facts = dict[str, Any]
 
 
 def read_if_intact[Result](path: Path, unpack: Callable[[Arrays, Facts], Result]) -> Result | None:
-    """Return what ``unpack`` makes of a file, or None if the file is missing, damaged, or not as ``unpack`` expects it."""
+    """Read a file and decode it with ``unpack``. Return None if it is missing, damaged, or has an unexpected layout."""
     try:
         content = read_sealed(path)
         return None if content is None else unpack(*content)

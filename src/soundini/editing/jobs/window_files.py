@@ -1,4 +1,4 @@
-"""Keep the samples of a job on disk, without torch.
+"""Store the sampled windows of a job on disk, without importing torch.
 
 A *window* is a group of frames that are sampled together. Its *seam* holds the arrays that the next window continues from.
 """
@@ -39,7 +39,7 @@ class WindowFiles:
     Args:
         token: the identifier of the job.
         seconds_between_states: minimum time between two saved states of a window.
-        report: called with a sentence about every file that is ignored.
+        report: called with a message for every ignored file.
     """
 
     folder: Path

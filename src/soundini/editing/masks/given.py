@@ -25,9 +25,9 @@ from soundini.scene.masks.shapes import ShapeKind, box_notes, shape_mask
 from soundini.scene.tracking import FLOW_SIDE, track_masks
 
 SMALL_SHAPE_PIXELS = 8
-"""Side of a shape, in pixels, below which there is a warning."""
+"""A shape whose width or height is below this triggers a warning."""
 MIN_COLOUR_OVERLAP = 0.85
-"""Bhattacharyya's coefficient of two colour histograms from which a mask still covers the same object."""
+"""Minimum Bhattacharyya coefficient between the colours under a tracked and a painted mask. Lower values trigger a warning."""
 
 Making = Generator[MaskMade, None, Iterator[np.ndarray]]
 """A generator that yields the progress of preparing, and then returns a lazy iterator over the masks."""
@@ -42,7 +42,7 @@ class GivenMasks:
     """Reads the masks of a clip.
 
     Args:
-        notes: a list to which assumptions are added, one line each.
+        notes: an output list for warnings, one line each.
         option: the option by which the masks were given: ``mask``, or ``keep`` or ``add`` for a correction.
     """
 
@@ -52,7 +52,7 @@ class GivenMasks:
     option: str = "mask"
 
     def files(self, request: MaskRequest) -> list[tuple[int | None, Masks]]:
-        """Open the files of a request, each with its frame if it names one."""
+        """Open the files of a request, each with its keyframe number or None."""
         clip, region = self.clip, self.region
         first, stop = clip.whole or (clip.first, clip.stop)
         shared = clip.given_size, clip.video, region.label, region.invert, stop, first
@@ -61,7 +61,7 @@ class GivenMasks:
             for frame, path in map(keyed_path, request.paths)
         ]
 
-    def of_files(self, files: list[tuple[int | None, Masks]]) -> Making:
+    def from_files(self, files: list[tuple[int | None, Masks]]) -> Making:
         stills: dict[int, np.ndarray] = {}
         for frame, masks in files:
             self.notes.extend(masks.notes)
@@ -75,16 +75,16 @@ class GivenMasks:
             if masks.still is not None and (frame is not None or len(files) == 1):
                 stills[self.clip.first if frame is None else frame] = masks.still
             elif frame is None and len(files) == 1:
-                return (yield from self._of_film(masks))
+                return (yield from self._from_sequence(masks))
             else:
                 raise MaskError(
                     "{file}: with several masks, each is a still image at a frame, such as {option}",
                     file=masks.path,
                     option=Option(self.option, f"{frame or 0}=mask.png"),
                 )
-        if self.option != "mask" and files[0][0] is not None:  # it is meant for its shot alone
+        if self.option != "mask" and files[0][0] is not None:  # applies only to its own shot
             return (yield from self._tracked(stills, stills.__getitem__, warns_of_cuts=False))
-        return (yield from self._of_stills(stills))
+        return (yield from self._from_stills(stills))
 
     def of_shape(self, kind: ShapeKind, text: str) -> Making:
         """Draw a shape, and add a note if it is very small or may be misread."""
@@ -104,34 +104,34 @@ class GivenMasks:
                     },
                 )
             )
-        return self._of_stills({self.clip.first: mask})
+        return self._from_stills({self.clip.first: mask})
 
     def of_array(self, given: np.ndarray) -> Making:
         if not (given.any() or self.region.invert):
             raise MaskError("the mask is empty: nothing in it is white; white is what is edited")
-        return iter(given) if given.ndim == 3 else (yield from self._of_stills({0: given}))
+        return iter(given) if given.ndim == 3 else (yield from self._from_stills({0: given}))
 
     def held(self, stills: Mapping[int, np.ndarray]) -> Iterator[np.ndarray]:
-        """Yield for each frame the last mask at or before it; before all of them, the first."""
+        """Yield for each frame the mask of the latest keyframe. Frames before the first keyframe get the first mask."""
         first = self.clip.first
         current = stills[max((frame for frame in stills if frame <= first), default=min(stills))]
         for frame, _ in enumerate(self.clip.each_frame(), first):
             current = stills.get(frame, current)
             yield current
 
-    def _of_stills(self, stills: Mapping[int, np.ndarray]) -> Making:
+    def _from_stills(self, stills: Mapping[int, np.ndarray]) -> Making:
         if not self.region.track or all(mask.min() == 1 for mask in stills.values()):
             return self.held(stills)
         return (yield from self._tracked(stills, stills.__getitem__))
 
-    def _of_film(self, masks: Masks) -> Making:
-        """Read a mask for each frame. Those that a folder lacks are tracked."""
+    def _from_sequence(self, masks: Masks) -> Making:
+        """Read one mask per frame from a video or a folder. Gaps in a folder are filled by tracking."""
         clip = self.clip
         part = range((clip.length or 0) if clip.video is None else len(clip.video))[
             clip.first : clip.stop
         ]
         gaps = [frame for frame in part if masks.files and frame not in masks.files]
-        if not gaps:  # frames come first: when they end, no mask is asked for
+        if not gaps:  # frames come first in zip, so no mask is read past their end
             pairs = zip(clip.each_frame(), masks.frames(clip.first), strict=False)
             return (mask for _, mask in pairs)
         present = masks.files.keys() & set(part)
@@ -186,7 +186,7 @@ class GivenMasks:
         keyframes: set[int],
         mask_at: Callable[[int], np.ndarray],
     ) -> Iterator[np.ndarray]:
-        """Track masks through the frames of a shot, and yield those that are edited. Note where they lose their object."""
+        """Track masks through the frames of a shot, and yield the edited frames' masks. Warn if they lose their object."""
         first = reader.read(FLOW_SIDE).frames.start
         rows = range(frames.start - first, frames.stop - first)
         scenes = reader.scenes(FLOW_SIDE, rows)
@@ -200,7 +200,7 @@ class GivenMasks:
         overlaps = (np.sqrt(painted * colours[frame]).sum(1) for frame in edited)
         needed = MIN_COLOUR_OVERLAP * painted.sum(1)
         if lost := [n for n, each in zip(edited, overlaps, strict=True) if (each < needed).all()]:
-            # A second correction would not take the first one away, so its object has to be marked.
+            # Corrections add up, so another keyframe would not fix this one. Suggest pointing at the object instead.
             remedy = f"{lost[0]}=mask.png" if self.option == "mask" else f"X,Y@{min(keyframes)}"
             self.notes.append(
                 Message(
@@ -224,7 +224,7 @@ class GivenMasks:
 
 
 def _histogram(mask: np.ndarray, frame: np.ndarray) -> np.ndarray:
-    """Return the share of each colour inside a mask, or zeros if it is empty."""
+    """Return the normalised Lab histogram inside a mask, or zeros if the mask is empty."""
     inside = cv2.resize(mask, frame.shape[1::-1], interpolation=cv2.INTER_AREA) > 0.5
     lab = cv2.cvtColor(frame, cv2.COLOR_RGB2LAB)
     counts = cv2.calcHist([lab], [0, 1, 2], inside.view(np.uint8), [6, 16, 16], [0, 256] * 3)

@@ -1,7 +1,7 @@
 """Make the finished masks of a request: find or read the region, apply what is kept and added, and feather the edge.
 
-Edits, exports and previews all do this here. A *correction* is something that the user keeps or adds, and a *spool* holds the
-masks of all frames in a temporary file. Methods whose names end in *-ing* yield progress and return their result.
+Edits, exports and previews all do this here. A *correction* is an area that the user protects (``keep``) or includes (``add``).
+A *spool* holds the masks of all frames in a temporary file. Methods named *-ing* yield progress and return their result.
 """
 
 from collections.abc import Generator, Iterable, Iterator, Sequence
@@ -36,26 +36,26 @@ from soundini.scene.masks.spool import MaskSpool
 from soundini.scene.parts import FOREGROUND
 from soundini.scene.tracking import FLOW_SIDE
 
-WEAK_MASK = 0.5
-"""A mask that is nowhere brighter than this gives a warning."""
+WEAK_MASK_LEVEL = 0.5
+"""A mask whose maximum does not exceed this level triggers a warning."""
 MAX_OBJECT_WIDTH = 0.9
-"""Share of the frame's width from which an outline is scenery, such as the sky or the ground."""
+"""Maximum width of an object, as a fraction of the frame. A wider mask is treated as scenery, such as the sky or the ground."""
 TIGHT_FEATHER = 0.05
 """The feather in the presets of materials, whose regions follow the outlines of the scene's parts."""
 SLIVER_RADIUS = 0.018
 """Half the width of the rim by which two mattes of one figure differ, as a fraction of the frame's shorter side."""
 SAME_REGION_SHARE = 0.5
-"""Share of a later sound's region from which a matte that hides it is taken for that region."""
-HIDDEN = 0.95
-"""Share of a region that is kept, from which there is a warning."""
+"""If a kept matte covers this fraction of a later sound's region, both are assumed to show the same thing."""
+MAX_HIDDEN_SHARE = 0.95
+"""If kept mattes cover more than this fraction of a region, there is a warning."""
 COMPARED_FRAMES = 16
-"""Frames in which these shares are measured, at least."""
+"""Minimum number of frames over which these two fractions are averaged."""
 
 Spooling = Generator[MaskMade, None, MaskSpool]
 
 
 def _kept_matte(text: str, alpha: MaskSpool) -> KeptMatte:
-    request = MaskRequest.of_correction(text)
+    request = MaskRequest.from_correction(text)
     if request.paths:
         return KeptMatte(alpha, "file", keyed_path(text)[0] is not None)
     return KeptMatte(alpha, "object", True) if request.object else KeptMatte(alpha, "parts", False)
@@ -66,10 +66,10 @@ class ClipMasks:
     """The masks of all frames of a sound.
 
     Args:
-        region: where the sound acts, with what is added. It may overlap what is kept.
+        region: the area to edit, including the additions. It may overlap ``kept``.
         kept: alpha of what stays in front; None if nothing does.
         added: alpha of what was added; None if nothing was.
-        each_kept: the mattes that ``kept`` unites.
+        each_kept: the individual mattes whose union is ``kept``.
     """
 
     region: Iterator[np.ndarray]
@@ -89,10 +89,10 @@ class MaskMaker:
     """Makes the masks of a clip for one sound.
 
     Args:
-        notes: a list to which assumptions and doubts are added, one line each.
-        resolved: the mattes of corrections, which the sounds of an edit share.
-        outlines: whether the edge of a chosen ground will show, so that SAM has to outline it.
-        may_sketch: whether rough masks will do for planning, because each frame gets its exact one while it is edited.
+        notes: an output list for warnings, one line each.
+        resolved: a cache of the mattes of corrections, shared by all sounds of an edit.
+        outlines: whether the edge of an automatically chosen ground will be visible, so that SAM has to segment it.
+        allows_rough: whether rough masks suffice for planning. Each frame then gets its exact mask when it is edited.
     """
 
     clip: ClipToMask
@@ -100,11 +100,11 @@ class MaskMaker:
     notes: list[Message]
     resolved: dict[object, MaskSpool] = field(default_factory=dict)
     outlines: bool = True
-    may_sketch: bool = False
+    allows_rough: bool = False
 
     def check(self, request: MaskRequest) -> None:
-        """Refuse names, marks and shapes that cannot be read. That needs no frame and no model."""
-        _check_one_way(request)
+        """Raise an error for malformed region names, object points and shapes. This needs no frame and no model."""
+        _check_single_region(request)
         for each in (request, *request.corrections):
             if each.region is not None:
                 known_names(each.region)
@@ -120,17 +120,17 @@ class MaskMaker:
         array: np.ndarray | None = None,
         inherited: Sequence[str] = (),
     ) -> Generator[MaskMade, None, ClipMasks]:
-        """Follow what has to be followed, and return the masks. The region is made as it is read. Stop iterating to cancel.
+        """Track any objects, and return the masks. The region's masks are computed lazily. Stop iterating to cancel.
 
         Args:
             by_frame: the region that was chosen for each frame, if the user named none; empty where nothing is edited.
-            array: masks in place of those of the request, ``[H, W]`` or ``[T, H, W]``.
-            inherited: those items of ``request.keep`` that an earlier sound asked for. They do not hide this one's own region.
+            array: masks to use instead of the request's, ``[H, W]`` or ``[T, H, W]``.
+            inherited: the items of ``request.keep`` that come from an earlier sound. They never hide this sound's region.
 
         Raises:
             MaskError: several masks, an empty one, one of another size, or a mark on nothing.
         """
-        _check_one_way(request)
+        _check_single_region(request)
         if array is not None and request.has_region:
             raise MaskError("give either a mask or a region, not both")
         masks = yield from self._region(request, by_frame, array)
@@ -149,10 +149,10 @@ class MaskMaker:
         named = "" if by_frame or region.invert else request.region or ""
         shared = yield from self._keeping(_without_parts(inherited, [named, *request.add]))
         each += [
-            replace(matte, alpha=reduce(_release, own_regions, matte.alpha)) for matte in shared
+            replace(matte, alpha=reduce(_unhide, own_regions, matte.alpha)) for matte in shared
         ]
         kept = _unite([matte.alpha for matte in each])
-        keeps_object = any(MaskRequest.of_correction(text).object for text in request.keep)
+        keeps_object = any(MaskRequest.from_correction(text).object for text in request.keep)
         if (
             kept is not None
             and keeps_object
@@ -161,9 +161,9 @@ class MaskMaker:
             masks = map(_without_kept, masks, kept, strict=False)
         return ClipMasks(masks, kept, added, each_kept=each)
 
-    def sketches(self, request: MaskRequest, by_frame: Sequence[str]) -> bool:
+    def is_approximate(self, request: MaskRequest, by_frame: Sequence[str]) -> bool:
         """Return whether :meth:`making` gives rough masks."""
-        is_film = self.may_sketch and not self.clip.reader.read(FLOW_SIDE).is_still
+        is_film = self.allows_rough and not self.clip.reader.read(FLOW_SIDE).is_still
         return is_film and can_sketch(request, self.recipe.region, by_frame)
 
     def spooling(self, masks: Iterable[np.ndarray]) -> Spooling:
@@ -176,11 +176,11 @@ class MaskMaker:
     def resolving(
         self, items: Sequence[str], option: str
     ) -> Generator[MaskMade, None, list[MaskSpool]]:
-        """Return the matte of each thing that is kept or added, if the clip has it. Each is made once, with its own outline."""
+        """Return the matte of each correction that appears in the clip. The mattes are cached, and are not feathered."""
         region = RegionConfig(track=self.recipe.region.track, label=self.recipe.region.label)
         for text in items:
             if (text, region) not in self.resolved:
-                request = MaskRequest.of_correction(text)
+                request = MaskRequest.from_correction(text)
                 self.resolved[text, region] = yield from self._correction(request, region, option)
         return [matte for text in items if any((matte := self.resolved[text, region]).bounds)]
 
@@ -194,7 +194,9 @@ class MaskMaker:
         given = GivenMasks(self.clip, region, self.notes, option)
         files = given.files(request)
         try:
-            masks = yield from given.of_files(files) if files else self._found(request, (), option)
+            masks = (
+                yield from given.from_files(files) if files else self._found(request, (), option)
+            )
             matte = yield from self.spooling(self._fitted(masks))
             why = Message("nothing of it is in the edited part")
         except NothingFoundError as error:
@@ -215,26 +217,26 @@ class MaskMaker:
         if request.object is not None or request.region is not None:
             masks = yield from self._found(request, by_frame, "object")
         elif files:
-            masks = yield from given.of_files(files)
+            masks = yield from given.from_files(files)
         elif array is not None:
             masks = yield from given.of_array(array)
         elif shapes := shapes_in(request):
             masks = yield from given.of_shape(shapes[0], getattr(request, shapes[0]))
-        else:  # the whole frame, also if nothing is named: effects find their places by themselves
+        else:  # the whole frame, which is also the default: effects position themselves
             masks = given.held({clip.first: np.ones(clip.frame_size, np.float32)})
         if files and all(read.is_exported for _, read in files):
-            region = _with_own_edge(region)
+            region = _drop_preset_feather(region)
         return refine_masks(
             self._fitted(masks),
             edge_settings(request, region),
             self.notes,
             clip.frame_size[0] / clip.given_size[0],
-            may_be_thing=is_painted and takes_outlines(self.recipe),
+            may_be_object=is_painted and allows_object_mask(self.recipe),
             spares=_has_preset_feather(region) and (region.invert or not request.region),
         )
 
     def _found(self, request: MaskRequest, by_frame: Sequence[str], option: str) -> Making:
-        """Find an object, or parts of the scene."""
+        """Segment a tracked object, or named parts of the scene."""
         clip = self.clip
         footage = yield from clip.reading()
         if request.object is not None:
@@ -256,18 +258,18 @@ class MaskMaker:
             is_shown = self.outlines or not by_frame
             if is_shown and any(map(shows_ground, {request.region or "", *by_frame})):
                 footage = yield from clip.segment_ground(self.recipe)
-            if option == "object" and self.sketches(request, by_frame):
-                seen = seen_roughly(footage)
+            if option == "object" and self.is_approximate(request, by_frame):
+                analysed = seen_roughly(footage)
             else:
-                seen = seen_along(footage.mattes, clip.pictures(), footage.slates())
-            masks = named_masks(request.region or "", seen, by_frame=by_frame)
+                analysed = seen_along(footage.mattes, clip.pictures(), footage.slates())
+            masks = named_masks(request.region or "", analysed, by_frame=by_frame)
         if not footage.is_still:
             return masks
         (mask,) = masks
         return repeat(mask, len(footage.frames))
 
     def _fitted(self, masks: Iterable[np.ndarray]) -> Iterator[np.ndarray]:
-        """Bring masks to their size. One that serves many frames stays one."""
+        """Resize masks to the frame size. A mask that repeats is resized once, and yielded as the same array."""
         before, fitted = None, np.empty(0)
         for mask in masks:
             if mask is not before:
@@ -276,21 +278,21 @@ class MaskMaker:
 
 
 def _unite(mattes: Sequence[MaskSpool]) -> MaskSpool | None:
-    seen = [matte for matte in mattes if any(matte.bounds)]
-    if len(seen) < 2:
-        return seen[0] if seen else None
-    return MaskSpool(reduce(cv2.max, masks) for masks in zip(*seen, strict=True))
+    visible = [matte for matte in mattes if any(matte.bounds)]
+    if len(visible) < 2:
+        return visible[0] if visible else None
+    return MaskSpool(reduce(cv2.max, masks) for masks in zip(*visible, strict=True))
 
 
 def _without_parts(items: Sequence[str], named: Sequence[str]) -> list[str]:
-    """Take the parts of the scene that some corrections name out of others."""
-    parts = ",".join(MaskRequest.of_correction(text).region or "" for text in named)
-    left = (other_parts(t, parts) if MaskRequest.of_correction(t).region else t for t in items)
+    """Remove from the corrections in ``items`` the parts of the scene that appear in ``named``."""
+    parts = ",".join(MaskRequest.from_correction(text).region or "" for text in named)
+    left = (other_parts(t, parts) if MaskRequest.from_correction(t).region else t for t in items)
     return list(filter(None, left))
 
 
-def _release(kept: MaskSpool, region: MaskSpool) -> MaskSpool:
-    """Take a region out of a matte that would hide most of it: the two show the same thing."""
+def _unhide(kept: MaskSpool, region: MaskSpool) -> MaskSpool:
+    """Subtract a region from a kept matte that covers most of it, because both then show the same thing."""
     if hidden_share(region, kept) < SAME_REGION_SHARE:
         return kept
     grown = (cv2.dilate((mask > 0).astype(np.float32), _sliver_kernel(mask)) for mask in region)
@@ -298,7 +300,7 @@ def _release(kept: MaskSpool, region: MaskSpool) -> MaskSpool:
 
 
 def hidden_share(region: MaskSpool, kept: MaskSpool) -> float:
-    """Return how much of a region is kept, without its feather. An empty one counts as hidden."""
+    """Return the fraction of a region, excluding its feather, that ``kept`` covers. Return 1 for an empty region."""
     rows = [row for row, box in enumerate(region.bounds) if box is not None]
     shares = [
         kept[row][region[row] > 0.9 * region[row].max()].mean()
@@ -313,7 +315,7 @@ def _sliver_kernel(mask: np.ndarray) -> np.ndarray:
 
 
 def _slivers(figures: np.ndarray, kept: np.ndarray) -> np.ndarray:
-    """Return where the parser's figures are only a rim around a kept object, whose own outline is tighter."""
+    """Return the thin rim that remains of the scene parser's figures after a kept object's tighter matte is subtracted."""
     square = _sliver_kernel(kept)
     solid = cv2.dilate(cv2.erode(figures * (1 - kept), square), square, iterations=2)
     return cv2.dilate(kept, square, iterations=2) * (1 - solid)
@@ -323,32 +325,32 @@ def _without_kept(matte: np.ndarray, kept: np.ndarray) -> np.ndarray:
     return matte * (1 - kept) * (1 - _slivers(matte, kept))
 
 
-def takes_outlines(recipe: Recipe) -> bool:
-    """Return whether a mask from a file or an array is an object, provided that it :func:`is_thing`."""
+def allows_object_mask(recipe: Recipe) -> bool:
+    """Return whether the settings let a mask file or array be treated as an object, see :func:`is_object_sized`."""
     region = recipe.region
     return region.spread and not region.invert
 
 
-def is_thing(covered: Iterable[Box | None], width: int) -> bool:
+def is_object_sized(covered: Iterable[Box | None], width: int) -> bool:
     """Return whether masks outline an object and not scenery, judging by the width of the first box that they cover."""
     return next((box.width < MAX_OBJECT_WIDTH * width for box in covered if box is not None), False)
 
 
 def _has_preset_feather(region: RegionConfig) -> bool:
-    """Return whether no feather was given. A recipe that was changed by hand shows that only by its value."""
+    """Return whether the feather is a preset's. A manually edited recipe file lacks the flag, so the value is checked too."""
     presets = RegionConfig().feather, TIGHT_FEATHER if region.tight else None
     return not region.explicit_feather and region.feather in presets
 
 
-def _with_own_edge(region: RegionConfig) -> RegionConfig:
+def _drop_preset_feather(region: RegionConfig) -> RegionConfig:
     return region.model_copy(update={"feather": 0.0}) if _has_preset_feather(region) else region
 
 
 def edge_settings(request: MaskRequest, region: RegionConfig) -> RegionConfig:
-    """Return the settings for a mask. Tight parts and objects keep their fitted edges, unless a feather is given."""
+    """Return the edge settings of a mask. Objects, and parts with ``region.tight``, are feathered only if the user asks."""
     if request.region is not None and region.tight and not region.explicit_feather:
         return region.model_copy(update={"feather": 0.0})
-    return region if request.object is None else _with_own_edge(region)
+    return region if request.object is None else _drop_preset_feather(region)
 
 
 def refine_masks(
@@ -357,14 +359,14 @@ def refine_masks(
     notes: list[Message],
     scale: float = 1.0,
     *,
-    may_be_thing: bool = False,
+    may_be_object: bool = False,
     spares: bool = False,
 ) -> Iterator[np.ndarray]:
     """Invert, dilate and feather masks, which are ``scale`` times as large as the video.
 
     Args:
-        may_be_thing: whether the outline of a thing keeps its own edge, as an object does.
-        spares: see :func:`~soundini.scene.masks.shapes.feather`.
+        may_be_object: whether to skip the preset's feather if the mask is narrow enough to be an object.
+        spares: whether holes in the mask stay unfeathered, see :func:`~soundini.scene.masks.shapes.feather`.
     """
     radius = None
     empty = True
@@ -379,8 +381,8 @@ def refine_masks(
             covered = bounds(refined)
             empty = empty and covered is None
             if radius is None and covered is not None:
-                if may_be_thing and is_thing([covered], refined.shape[1]):
-                    region = _with_own_edge(region)
+                if may_be_object and is_object_sized([covered], refined.shape[1]):
+                    region = _drop_preset_feather(region)
                 radius = region.feather * min(covered.width, covered.height)
             finished = feather(refined, radius or 0.0, spares=spares)
         yield finished
@@ -389,7 +391,7 @@ def refine_masks(
             "the mask is empty in every frame of the part; white is what is edited (or use {option})",
             option=Option("region.invert"),
         )
-    if highest <= WEAK_MASK and not region.invert:
+    if highest <= WEAK_MASK_LEVEL and not region.invert:
         notes.append(
             Message(
                 "the mask is nowhere above half, its highest value is {highest:.2f} of 1, so the effect "
@@ -399,7 +401,7 @@ def refine_masks(
         )
 
 
-def _check_one_way(request: MaskRequest) -> None:
+def _check_single_region(request: MaskRequest) -> None:
     ways = bool(request.paths) + request.whole_frame + (request.region is not None)
     if ways + len(shapes_in(request)) + (request.object is not None) > 1:
         raise MaskError(
@@ -414,10 +416,10 @@ def _check_one_way(request: MaskRequest) -> None:
 
 
 def can_sketch(request: MaskRequest, region: RegionConfig, by_frame: Sequence[str] = ()) -> bool:
-    """Return whether rough masks suffice for a plan. That takes parts of the scenery whose edges nothing changes."""
+    """Return whether rough masks suffice for planning: the region is named scenery, without figures or a modified edge."""
     if not (names := request.region):
         return False
     edge = edge_settings(request, region)
     has_figures = not {*FOREGROUND}.isdisjoint(names_in(",".join({names, *by_frame})))
-    is_cut = has_alpha(names) and any(MaskRequest.of_correction(x).object for x in request.keep)
+    is_cut = has_alpha(names) and any(MaskRequest.from_correction(x).object for x in request.keep)
     return not (has_figures or is_cut or request.add or edge.invert or edge.dilate or edge.feather)

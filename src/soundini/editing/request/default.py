@@ -12,10 +12,7 @@ from typing import Any, NamedTuple
 from soundini.base.installed import is_installing
 from soundini.config.presets import PIPELINE
 from soundini.config.recipe import Recipe, is_tuning
-from soundini.editing.request.edit import (
-    MATERIAL_PACKS,
-    recipe_of_next_sound,
-)
+from soundini.editing.request.edit import MATERIAL_PACKS, recipe_of_next_sound
 from soundini.editing.request.starting import (
     PLAIN_PRESETS,
     WITHOUT_FRAMES,
@@ -29,11 +26,11 @@ from soundini.models.ready import find_ready
 from soundini.models.store import CLIP, LIGHT_PACK, RECOMMENDED, SMALL_PACK, converted_file
 
 type Offer = Callable[[], object]
-"""Called if CLIP is missing, to get it."""
+"""A callback that offers to download CLIP if it is missing."""
 
 
 class Asked(NamedTuple):
-    """What the options say of one sound.
+    """The user's options for one sound.
 
     Args:
         values: the settings by their dotted names. A further sound does not repeat those that it inherits from the first.
@@ -45,12 +42,12 @@ class Asked(NamedTuple):
 
 @dataclass(frozen=True)
 class Start:
-    """The models and the preset to which the options of an edit are applied, see :func:`start_of`. None leaves one open.
+    """The models and the preset to which the options of an edit are applied, see :func:`start_of`. None means undecided.
 
     Args:
-        any_models: whether :func:`~soundini.editing.way.choose_ways` may choose others.
+        any_models: whether :func:`~soundini.editing.way.choose_ways` may switch to other models.
         is_default: whether the paper's method was chosen only because nothing else was asked for.
-        fallback: why a plain edit does not get the paper's method here, and the command that brings it.
+        fallback: the warning if this machine cannot run the default method, with the command that installs it.
     """
 
     models: str | None = None
@@ -61,16 +58,16 @@ class Start:
 
     def here(self, offer: Offer | None = None) -> Start:
         """Adapt the start to this machine: a default edit falls back to drawing if PyTorch or CLIP is missing."""
-        if not self.is_default or (lack := find_lack(offer)) is None:
+        if not self.is_default or (missing := find_missing_dependency(offer)) is None:
             return self
         note = Message(
-            "the paper's method needs {what}, so the preset fast draws instead; {remedy}", lack
+            "the paper's method needs {what}, so the preset fast draws instead; {remedy}", missing
         )
         return Start(fallback=note)
 
 
 DEFAULT = Start(SMALL_PACK, PIPELINE, any_models=False, is_default=True)
-"""The start of a plain edit."""
+"""The start of an edit that names no method, effect or material."""
 
 
 def start_of(
@@ -81,14 +78,14 @@ def start_of(
     has_own_parts: bool = False,
     stored: Mapping[str, Any] | None = None,
 ) -> Start:
-    """Decide what the options of an edit are applied to. Every entrance gets its default here, on any machine the same.
+    """Choose the base models and preset of an edit. Every front end calls this, and the result is the same on any machine.
 
     A sound that names no effect, material or method gets the paper's method, unless a preset, models or a stored recipe say
-    otherwise. Effects are drawn beside it. An edit has one pack, so a material keeps its other sounds drawn.
+    otherwise. Named effects can be drawn alongside it. An edit has one model pack, so with a material its other sounds are drawn.
 
     Args:
         sounds: the first sound, and those that are added.
-        has_own_parts: whether the user brings a prior, an encoder or terms.
+        has_own_parts: whether the user supplies a prior, an encoder or guidance terms.
         stored: as for :func:`soundini.editing.request.starting.starting_fields`, or None.
 
     Raises:
@@ -106,14 +103,14 @@ def start_of(
     names_method = any(recipe.samples_frames for recipe in recipes)
     if named == EMBEDDED:
         named = named_models(None, preset, has_own_parts or names_method) or named
-    old = (stored or {}).get("models", EMBEDDED)
-    if not named and names_method and old in WITHOUT_FRAMES:
+    stored_models = (stored or {}).get("models", EMBEDDED)
+    if not named and names_method and stored_models in WITHOUT_FRAMES:
         named = SMALL_PACK
     if named:
         has_stored_prior = stored and stored.get("prior") and not models
         return Start(None if has_stored_prior else named, preset, any_models=False)
     if stored:
-        draws = old == SMALL_PACK and preset in PLAIN_PRESETS and not names_method
+        draws = stored_models == SMALL_PACK and preset in PLAIN_PRESETS and not names_method
         return Start(EMBEDDED if draws else None, preset)
     tuned = [any(is_tuning(n) or n.startswith("joint") for n in x.values) for x in sounds]
     pairs = [(sound.has_sound, recipe) for sound, recipe in zip(sounds, recipes, strict=True)]
@@ -131,17 +128,17 @@ def start_of(
 
 def require_method(offer: Offer | None = None) -> None:
     """Raise a :class:`ModelError` if this machine lacks what the paper's method needs."""
-    if (lack := find_lack(offer)) is not None:
+    if (missing := find_missing_dependency(offer)) is not None:
         raise ModelError(
             "the paper's method needs {what}; {remedy}; or draw an effect with {option}",
             option=Option("preset", "fast"),
-            what=lack["what"],
-            remedy=lack["remedy"],
+            what=missing["what"],
+            remedy=missing["remedy"],
         )
 
 
-def find_lack(offer: Offer | None) -> dict[str, str] | None:
-    """Return ``what`` all sampling needs and this machine lacks, with the ``remedy``; or None if it lacks nothing."""
+def find_missing_dependency(offer: Offer | None) -> dict[str, str] | None:
+    """Return ``{"what": ..., "remedy": ...}`` if PyTorch or CLIP is missing, and otherwise None. All sampling needs both."""
     fetching = f"soundini weights fetch {RECOMMENDED}"
     has_torch = not is_installing() and find_spec("torch")
     if not (has_torch and find_spec("open_clip")):
@@ -154,17 +151,18 @@ def find_lack(offer: Offer | None) -> dict[str, str] | None:
 
 
 def effect_named(words: str) -> str:
-    """Return the name of the effect that some words ask for, or an empty string."""
+    """Return the name of the effect that a text names, or an empty string."""
     with suppress(ConfigError):
         return find_effect(words).name
     return ""
 
 
 def is_only_material(name: str) -> bool:
+    """Return whether a name is a ready-made material, and not also an effect."""
     return bool(name and find_ready(name)) and not effect_named(name)
 
 
 def is_described(recipe: Recipe, has_sound: bool) -> bool:
-    """Return whether a text names a ready material, or stands for the sound."""
+    """Return whether the recipe's text decides what is shown: it names a ready-made material, or there is no sound."""
     words = recipe.guidance.words.strip()
     return bool(words) and (not has_sound or find_ready(words) is not None)

@@ -1,7 +1,7 @@
 """The *request* for an edit of one video file: its inputs, outputs, region, models and settings.
 
 The command, Python, batches and HTTP all make this same request. A *recipe* is all the settings of one sound, a *pack* is a
-named set of models, and a *correction* is something that the user keeps or adds.
+named set of models, and a *correction* is an area that the user protects (``keep``) or includes (``add``).
 """
 
 import re
@@ -36,13 +36,14 @@ from soundini.models.store import (
 )
 
 Way = Literal["effect", "material", "paper"]
-"""``paper`` is all that samples frames, the baselines too."""
+"""How a sound is shown. ``paper`` covers every method that samples frames, including the baselines."""
 OWN_METHODS = ("auto", "soundini")
+"""The values of ``method`` that are neither a baseline nor ``drawn``."""
 PRESET_PACKS = (*PACKS, READY_PACK)
 """Packs that have presets of their own."""
 MATERIAL_PACKS = (READY_PACK, LIGHT_PACK)
-OF_MASKS = ("label", "track", "dilate", "feather", "explicit_feather", "invert", "spread")
-"""Settings of the region that belong to the mask."""
+MASK_SETTINGS = ("label", "track", "dilate", "feather", "explicit_feather", "invert", "spread")
+"""Settings in ``region`` that apply to one particular mask, so that further sounds do not inherit them."""
 
 
 _QUALITY = {"output.x264_preset": "medium", "effect.figures": "followed"}
@@ -60,25 +61,25 @@ _SMALL_PRESETS = {
 SELF = "self"
 """Names the audio track of the edited video as the sound."""
 NO_SOUND = ""
-"""Stands for the sound of an edit that names its effect and has none."""
+"""The value of ``sound`` in an edit that names an effect and has no sound."""
 _MARKS = re.compile(r"\s*(subject\b|not:|[-+(\[.\d])", re.IGNORECASE)
 
 
 class MaskRequest(Section):
-    """The region to edit, given in at most one way. Without one, the effect finds its place by itself.
+    """The region to edit, given in at most one way. Without one, the effect is placed automatically.
 
     Args:
         paths: a still image, a video or a folder of images, or several ``frame=path`` keyframes. White is edited.
         box: ``x,y,w,h`` in pixels, or in fractions of the frame.
         ellipse: ``cx,cy,rx,ry``.
         polygon: ``x1,y1,x2,y2,...``.
-        whole_frame: edit everything. If frames are sampled, the subject stays, and all else becomes the sound's world.
+        whole_frame: edit everything. If frames are sampled, the subject stays and its surroundings are replaced.
         region: parts of the scene, such as ``sky`` or ``person,animal``.
-        object: what is followed: ``x,y`` or ``x,y,w,h``, at a time as in ``x,y@2s``; ``not:x,y`` to take away;
-            ``subject``; or several of these, joined by semicolons.
-        keep: what stays in front of the edit, and takes only its light. Each is an object as ``object`` takes it, parts
+        object: an object to track: a *mark* ``x,y`` or ``x,y,w,h``, optionally timed as in ``x,y@2s``; ``not:x,y`` to exclude a
+            point; ``subject``; or several of these, joined by semicolons.
+        keep: areas that stay in front of the edit and are only relit by it. Each is an object given as for ``object``, parts
             of the scene, or a mask. ``48=mask.png`` is tracked through its shot.
-        add: what joins the region, named in the same way.
+        add: areas to add to the region, in the same form.
     """
 
     paths: tuple[str, ...] = ()
@@ -92,15 +93,15 @@ class MaskRequest(Section):
     add: tuple[str, ...] = ()
 
     @classmethod
-    def of_correction(cls, text: str) -> MaskRequest:
-        """Return the request for one thing that is kept or added."""
+    def from_correction(cls, text: str) -> MaskRequest:
+        """Parse one entry of ``keep`` or ``add`` as a mask file, an object, or parts of the scene."""
         if is_mask_file(text):
             return cls(paths=(text,))
         return cls(object=text) if _MARKS.match(text) else cls(region=text)
 
     @property
     def corrections(self) -> list[MaskRequest]:
-        return [self.of_correction(text) for text in (*self.keep, *self.add)]
+        return [self.from_correction(text) for text in (*self.keep, *self.add)]
 
     @property
     def files(self) -> list[Path]:
@@ -111,18 +112,18 @@ class MaskRequest(Section):
         return any(each.object for each in (self, *self.corrections))
 
     def corrected(self, other: MaskRequest) -> MaskRequest:
-        """Return the same region, which also keeps and adds what another request does."""
+        """Return a copy with the ``keep`` and ``add`` entries of another request appended."""
         keep, add = (dict.fromkeys(x) for x in (self.keep + other.keep, self.add + other.add))
         return self.model_copy(update={"keep": tuple(keep), "add": tuple(add)})
 
     def marked_at(self, frame: int) -> MaskRequest:
-        """Return the same request, in which marks without a moment name a frame."""
+        """Return a copy in which object marks without a time are pinned to ``frame``."""
 
         def timed(text: str) -> str:
             return re.sub(r"(^|;)([^;@]*\d[^;@]*)(?=;|$)", rf"\1\2@{frame}", text)
 
         keep, add = (
-            tuple(timed(text) if self.of_correction(text).object else text for text in items)
+            tuple(timed(text) if self.from_correction(text).object else text for text in items)
             for items in (self.keep, self.add)
         )
         marks = self.object and timed(self.object)
@@ -144,7 +145,7 @@ class MaskRequest(Section):
     @field_validator("object", mode="before")
     @classmethod
     def _as_marks(cls, marks: Any) -> Any:
-        """Write numbers as one mark, and join several marks."""
+        """Format a sequence of numbers as one mark, and join several marks with semicolons."""
         if not isinstance(marks, list | tuple):
             return marks
         if all(isinstance(each, int | float) for each in marks):
@@ -171,7 +172,7 @@ class MaskRequest(Section):
 
 
 class AddedSound(Section):
-    """One more sound of an edit, and its place. :class:`EditRequest` describes the fields."""
+    """An additional sound of an edit, with its region. :class:`EditRequest` describes the fields."""
 
     sound: str = NO_SOUND
     driven_by: str | None = None
@@ -186,17 +187,17 @@ class EditRequest(Section):
         video: the video.
         sound: an audio file, any video with an audio track, or ``self`` for the video's own sound. It may be empty if the
             recipe names an effect.
-        driven_by: another sound that says how strong the effect is, or None for ``sound``.
+        driven_by: another sound that sets the strength of the effect, or None to use ``sound``.
         output: the MP4 to write; the same as ``layer`` if only the layer is written.
         layer: file or folder for the transparent effect; see :func:`soundini.media.layer.check_layer`.
         mask: where to edit.
         recipe: all settings.
         models: ``embedded``, ``debug`` or a pack's folder.
-        prior: takes the place of the pack's: a folder, or ``owner/model@commit`` on the Hub; empty for none.
-        listener: a CLAP that hears in place of the pack's ear, named in the same way.
+        prior: a diffusion model that replaces the pack's: a folder, or ``owner/model@commit`` on the Hub; empty for none.
+        listener: a CLAP model that replaces the pack's sound classifier, named in the same way.
         start: first frame (``"48"``) or time (``"2.0s"``) of the part to edit.
         end: one past the last frame, or time.
-        also: more sounds, each with its place; each changes the result of those before it.
+        also: more sounds, each with its region and settings.
     """
 
     video: Path
@@ -252,7 +253,7 @@ class EditRequest(Section):
 
     @property
     def each(self) -> tuple[EditRequest, ...]:
-        """The requests for an edit by each sound alone, in their order."""
+        """One single-sound request for each of the sounds, in order."""
         single = self.model_copy(update={"also": ()})
         return (
             single,
@@ -260,7 +261,7 @@ class EditRequest(Section):
         )
 
     def _with_inherited_keep(self, more: AddedSound) -> AddedSound:
-        """Let a later sound keep what the first one keeps, except for painted keyframes."""
+        """Copy the first sound's ``keep`` entries to a later sound, except for keyframed mask files."""
         shared = tuple(text for text in self.mask.keep if keyed_path(text)[0] is None)
         return more.model_copy(update={"mask": more.mask.corrected(MaskRequest(keep=shared))})
 
@@ -271,7 +272,7 @@ class EditRequest(Section):
 
     @property
     def ways(self) -> tuple[Way, ...]:
-        """The way of each sound."""
+        """How each sound is shown: as an effect, as a material, or by the paper's method."""
         return tuple(way_of(recipe, self.models) for recipe in self.recipes)
 
     @property
@@ -308,7 +309,7 @@ class EditRequest(Section):
         return self.model_copy(update={"recipe": first, "also": also})
 
     def with_paths(self, change: Callable[[str], str]) -> EditRequest:
-        """Return the same request with every path changed."""
+        """Return a copy with a function applied to every path."""
         return EditRequest.model_validate(change_paths(self.model_dump(mode="json"), change))
 
     def absolute(self) -> EditRequest:
@@ -318,18 +319,19 @@ class EditRequest(Section):
     def is_same(self, recorded: EditRequest) -> bool:
         """Return whether a recorded edit has the same paths and settings.
 
-        A recorded edit that was fitted to a memory limit names the chosen settings in place of the limit and of ``auto``. They
-        count as the same.
+        A recorded edit that was fitted to a memory limit stores the chosen values instead of the limit and of ``auto``. Such
+        differences are ignored.
         """
         pairs = list(zip(self.absolute().each, recorded.absolute().each, strict=False))
         return len(self.also) == len(recorded.also) and all(
-            ours.model_copy(update={"recipe": _as_chosen(ours.recipe, theirs.recipe)}) == theirs
-            for ours, theirs in pairs
+            asked.model_copy(update={"recipe": _resolved_like(asked.recipe, stored.recipe)})
+            == stored
+            for asked, stored in pairs
         )
 
 
 def _with_method(recipe: Recipe, models: str) -> Recipe:
-    """Resolve ``method`` for some models: the paper's if they sample frames. A baseline is confined to its region."""
+    """Resolve ``method`` to the paper's method if the models sample frames. For a baseline, turn ``region.fill`` off."""
     if recipe.method in BASELINES and recipe.region.fill == "auto":
         return recipe.replace(region__fill=False)
     method = "auto" if models in MATERIAL_PACKS else "soundini"
@@ -337,30 +339,30 @@ def _with_method(recipe: Recipe, models: str) -> Recipe:
     return recipe.model_copy(update={"method": method}) if is_open else recipe
 
 
-def _as_chosen(ours: Recipe, theirs: Recipe) -> Recipe:
-    """Fill in what our settings leave open with what was chosen for the recorded ones."""
+def _resolved_like(asked: Recipe, stored: Recipe) -> Recipe:
+    """Replace the automatic settings in a recipe with the values that a recorded recipe resolved them to."""
     chosen = {
-        name: getattr(theirs.compute, name)
+        name: getattr(stored.compute, name)
         for name in ("chunk", "checkpoint", "offload")
-        if getattr(ours.compute, name) == "auto"
+        if getattr(asked.compute, name) == "auto"
     }
-    window = ours.window
-    if ours.compute.memory and not theirs.compute.memory and theirs.window.frames <= window.frames:
-        chosen |= {"memory": "", "chunk": theirs.compute.chunk}
-        window = window.model_copy(update={"frames": theirs.window.frames})
-    compute = ours.compute.model_copy(update=chosen)
-    mattes = theirs.mattes if ours.mattes == "auto" else ours.mattes
-    filled = {"preset": theirs.preset, "compute": compute, "window": window, "mattes": mattes}
-    is_open = ours.joint.sound_encoder == "auto" and ours.samples_frames
-    if is_open and theirs.joint.sound_encoder in OWN_ENCODERS:
-        filled["joint"] = theirs.joint
-    return ours.model_copy(update=filled)
+    window = asked.window
+    if asked.compute.memory and not stored.compute.memory and stored.window.frames <= window.frames:
+        chosen |= {"memory": "", "chunk": stored.compute.chunk}
+        window = window.model_copy(update={"frames": stored.window.frames})
+    compute = asked.compute.model_copy(update=chosen)
+    mattes = stored.mattes if asked.mattes == "auto" else asked.mattes
+    filled = {"preset": stored.preset, "compute": compute, "window": window, "mattes": mattes}
+    is_open = asked.joint.sound_encoder == "auto" and asked.samples_frames
+    if is_open and stored.joint.sound_encoder in OWN_ENCODERS:
+        filled["joint"] = stored.joint
+    return asked.model_copy(update=filled)
 
 
 def recipe_of_next_sound(recipe: Recipe) -> Recipe:
-    """Return the settings of the first sound, without its effect, its text and those of its sound and mask."""
+    """Return the settings that a further sound inherits: all except the effect, the text, and the sound and mask settings."""
     plain = RegionConfig()
-    own = {name: getattr(plain, name) for name in OF_MASKS}
+    own = {name: getattr(plain, name) for name in MASK_SETTINGS}
     region = recipe.region.model_copy(update=own)
     guidance = recipe.guidance.model_copy(update={"text": ""})
     effect = recipe.effect.model_copy(update={"name": "", "settings": {}, "place": ""})
@@ -385,10 +387,10 @@ def way_of(recipe: Recipe, models: str) -> Way:
 
 
 def preset_for(models: str | Path, name: str, prior: str = "") -> Recipe:
-    """Load a preset with the changes that a model pack, and a prior in place of its own, make to it.
+    """Load a preset, adapted to a model pack and to an optional custom prior.
 
-    With a pack that samples, ``fast`` is its usual preset, and ``quality`` takes more steps, views, frames or pixels. A pack of
-    the paper samples every frame, and takes only the windows of ``pipeline`` and of ``fast``.
+    With a pack that samples, ``fast`` is the pack's default preset, and ``quality`` uses more steps, views, frames or pixels. The
+    paper's original UNets sample every frame, so they take only the window settings from ``pipeline`` and ``fast``.
     """
     return _adapted(str(models), name, prior).model_copy(update={"preset": name})
 
@@ -409,7 +411,7 @@ def _adapted(models: str, name: str, prior: str) -> Recipe:
 
 
 def change_paths(settings: dict[str, Any], change: Callable[[str], str]) -> dict[str, Any]:
-    """Change every path in the settings of a request, or of one of its effects."""
+    """Apply a function to every path in a serialised request, or in one entry of its ``also``."""
     paths = ("video", "output", "layer", "sound", "driven_by")
     changed: dict[str, Any] = {
         name: change(settings[name])

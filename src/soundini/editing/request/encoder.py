@@ -2,11 +2,7 @@
 
 from soundini.config.recipe import Recipe
 from soundini.editing.request.edit import EditRequest
-from soundini.models.store import (
-    OWN_SOUND_ENCODER,
-    SOUND_HEAD,
-    UNETS,
-)
+from soundini.models.store import OWN_SOUND_ENCODER, SOUND_HEAD, UNETS
 
 
 def with_encoder(request: EditRequest, loaded: str) -> EditRequest:
@@ -28,7 +24,7 @@ def with_encoder(request: EditRequest, loaded: str) -> EditRequest:
 
 
 def with_open_encoder(recipe: Recipe) -> Recipe:
-    """Undo what :func:`with_encoder` chose by itself, so that it does not pass to other models as the user's choice."""
+    """Reset an automatically chosen encoder to ``auto``, so that it is not carried over to other models as a user's choice."""
     if recipe.samples_frames and recipe.joint.sound_encoder == SOUND_HEAD:
         return recipe.replace(joint__sound_encoder="auto")
     return recipe

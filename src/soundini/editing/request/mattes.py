@@ -18,7 +18,7 @@ def has_large_parser() -> bool:
 
 
 def fills_outlines(recipe: Recipe, mask: MaskRequest, models: str) -> bool:
-    """Return whether a sound fills, adds or keeps a named region, or paints or samples up to the outlines of parts."""
+    """Return whether a sound needs accurate outlines: it names parts of the scene, paints a material, or samples frames."""
     is_named = any(each.region for each in (mask, *mask.corrections))
     return is_named or way_of(recipe, models) == "material" or recipe.samples_frames
 
@@ -29,7 +29,7 @@ def needs_fine(request: EditRequest, *, covers_ground: bool = False) -> bool:
 
 
 def chosen_mattes(asked: str, is_needed: bool, notes: list[Message]) -> str:
-    """Resolve the setting ``mattes`` to those that can run here."""
+    """Resolve the setting ``mattes``, falling back to ``quick`` if DINOv2 is not downloaded."""
     if asked == "quick" or (asked == "auto" and not is_needed):
         return "quick"
     if has_large_parser():

@@ -1,6 +1,6 @@
 """Recognise the files that soundini wrote, so that it overwrites no others.
 
-Such a file has a mark in its first bytes, or is named by a *record*: the ``.recipe.json`` beside an output.
+Such a file has a signature in its first bytes, or is named by a *record*: the ``.recipe.json`` beside an output.
 """
 
 import re
@@ -14,12 +14,12 @@ from soundini.editing.request.paths import is_record_of, sidecar_path
 from soundini.errors import ConfigError, Option
 
 _HEAD_BYTES = 512
-"""Bytes in which a mark is searched."""
-_MARKS = re.compile(
+"""Number of leading bytes that are searched for a signature."""
+_SIGNATURES = re.compile(
     rb"Software\0soundini"  # an image
     rb"|\Atime,value,sound_time\n0\.0,"  # a curve; spreadsheets write 0.0 as 0
     rb'|\A\[\{"time": 0\.0, "value": [\d.]+, "sound_time": '
-    rb'|\A\{\n "sound": "[^"\n]*",\n "region": '  # figures of an edit
+    rb'|\A\{\n "sound": "[^"\n]*",\n "region": '  # metrics of an edit
     rb'|<title>Which of the two\?</title>|\A\{\n "[0-9a-f]{8}": \{\n  "clip": '  # a study, and its key
     rb"|<title>soundini benchmark</title>|\Aclip,sound,variant,judge_before,|Written by `soundini "  # reports
     rb'|"random weights, seed '
@@ -30,7 +30,7 @@ def keep_other_files(paths: Sequence[Path], inputs: Iterable[Path] = ()) -> None
     """Refuse to replace a file that soundini did not write. Empty files may be replaced.
 
     Args:
-        paths: the files of one output. A record among them can name the others.
+        paths: the files of one output. A record among them can prove that soundini wrote the others.
         inputs: the edit's inputs. They are skipped, like links, because other checks refuse them with a better reason.
     """
     read = [path for path in inputs if path.exists()]
@@ -38,7 +38,7 @@ def keep_other_files(paths: Sequence[Path], inputs: Iterable[Path] = ()) -> None
     for path in paths:
         if not path.is_file() or path.is_symlink() or any(map(path.samefile, read)):
             continue
-        if path.stat().st_size and not _is_own(path, records):
+        if path.stat().st_size and not _is_soundini_file(path, records):
             raise ConfigError(
                 "{file} exists, and soundini did not write it; choose another name, or replace it with {option}",
                 file=path,
@@ -54,7 +54,7 @@ def keep_other_files(paths: Sequence[Path], inputs: Iterable[Path] = ()) -> None
 
 
 def _other_output(record: Path, paths: Sequence[Path]) -> Path | None:
-    """Return the output of a record if it exists and is none of some paths, as for ``shot.mp4`` and a layer ``shot``."""
+    """Return the existing output that a record belongs to, unless it is in ``paths``. ``a.mp4`` and a layer ``a`` can clash."""
     request = (_record(record) or {}).get("request", {})
     named = [request.get(key) for key in ("output", "layer")]
     outputs = [record.with_name(Path(name).name) for name in named if name]
@@ -63,10 +63,10 @@ def _other_output(record: Path, paths: Sequence[Path]) -> Path | None:
     return next((path for path in outputs if path.exists()), None)
 
 
-def _is_own(path: Path, records: Iterable[Path]) -> bool:
-    """Return whether soundini wrote a file, by a mark in it or by a record of it."""
+def _is_soundini_file(path: Path, records: Iterable[Path]) -> bool:
+    """Return whether soundini wrote a file, judging by its signature or by the records."""
     with path.open("rb") as file:
-        if _MARKS.search(file.read(_HEAD_BYTES)):
+        if _SIGNATURES.search(file.read(_HEAD_BYTES)):
             return True
     if path in records:
         return _record(path) is not None
@@ -74,7 +74,7 @@ def _is_own(path: Path, records: Iterable[Path]) -> bool:
 
 
 def _has_hash(record: Path, path: Path) -> bool:
-    """Return whether a record is that of a file that was renamed."""
+    """Return whether a record holds the hash of a file, which identifies a renamed output."""
     output = (_record(record) or {}).get("output")
     return isinstance(output, dict) and output.get("sha256") == file_hash(path)
 

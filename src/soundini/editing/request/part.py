@@ -13,14 +13,14 @@ from soundini.media.video import Video
 
 QUICK_FRAMES = 900
 QUICK_PIXELS = 10**9
-"""Pixels of all frames that are read in a few seconds."""
+"""Maximum number of pixels, summed over all frames, that can be read in a few seconds."""
 
 FootageKey = tuple[Path, int, int | None]
-"""A video, the first frame of a part, and one past its last or None."""
+"""The video's path, the first frame of a part, and one past its last frame (None for the end of the video)."""
 
 
 def is_quick_to_read(frames: int, width: int, height: int) -> bool:
-    """Return whether a preview can read all of a part, so that its effects are where they are in the edit."""
+    """Return whether a preview can read all of a part, which gives effects the same positions as in the final edit."""
     return frames <= QUICK_FRAMES and frames * width * height <= QUICK_PIXELS
 
 
@@ -51,12 +51,12 @@ def part_bounds(reader: Video, start: str | None, end: str | None) -> tuple[int,
 
 
 def part_frames(reader: Video, start: str | None, end: str | None) -> range:
-    """Return the frames of a part. Unlike :func:`part_bounds`, this counts those of the video."""
+    """Return the frames of a part. Unlike :func:`part_bounds`, this has to count the video's frames."""
     return range(len(reader))[slice(*part_bounds(reader, start, end))]
 
 
 def keep_earlier_layer(request: EditRequest, open_source: Callable[[EditRequest], Video]) -> None:
-    """Refuse the folder of a layer if it holds images of other frames than those of the part."""
+    """Raise an error if the layer's output folder already holds images of frames outside the part."""
     if request.layer is not None and request.layer.is_dir():
         check_folder(request.layer, request.inputs)
         with open_source(request) as video:
@@ -81,5 +81,5 @@ def _bound(reader: Video, text: str, name: str) -> int:
 def key_of(reader: Video, start: str | None, end: str | None) -> FootageKey:
     """Return the key under which the analysis of a part is cached."""
     first, stop = part_bounds(reader, start, end)
-    # The length of a photograph's film depends on the sound.
+    # The length of a photograph's video depends on the sound.
     return reader.info.path, first, len(reader) if reader.info.is_photograph else stop

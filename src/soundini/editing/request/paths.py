@@ -22,7 +22,7 @@ _RECORD = ".recipe.json"
 def sidecar_path(output: Path) -> Path:
     """Return the path of an output's record: ``out.recipe.json``, or ``out.mov.recipe.json`` for a layer.
 
-    A layer's record that lies at the short name already keeps its place.
+    If a layer's record already exists under the shorter name, that name is kept.
     """
     short = output.with_suffix(_RECORD)
     if output.suffix.lower() == ".mp4" or is_record_of(short, output):
@@ -45,10 +45,10 @@ def is_record_of(path: Path, output: Path) -> bool:
 
 
 def find_named(folder: Path, name: str) -> str:
-    """Return the path that a recipe in a folder names.
+    """Locate a file that a recipe in ``folder`` refers to.
 
-    If it no longer exists, the project was moved. Then the end of the path, such as ``clips/street.mp4`` or ``street.mp4``, is
-    searched in the folder and in the one above it.
+    If the path no longer exists, assume that the project was moved, and search for its trailing components, such as
+    ``clips/street.mp4`` or ``street.mp4``, in the folder and in its parent.
     """
     path = resolve_named(folder, name)
     if os.path.lexists(path):
@@ -57,7 +57,7 @@ def find_named(folder: Path, name: str) -> str:
     for top in (folder, folder / ".."):
         for first in range(len(parts)):
             moved = os.path.normpath(top.joinpath(*parts[first:]))
-            if os.path.exists(moved):  # noqa: PTH110 -- of any name
+            if os.path.exists(moved):  # noqa: PTH110 -- accepts any name
                 return moved
     return path
 
@@ -70,9 +70,9 @@ def resolve_named(folder: Path, name: str) -> str:
 
 
 def spelled_on_disk(path: Path) -> Path:
-    """Return the path as it is spelled on disk, where accents may be separate characters.
+    """Return the path as it is spelled on disk, where accents may use another Unicode normalisation.
 
-    ``~`` is the user's folder, and an address such as ``file:///clips/a%20b.mp4`` becomes a path.
+    ``~`` is expanded, and a URL such as ``file:///clips/a%20b.mp4`` becomes a path.
     """
     if path.parts[:1] in (("~",), ("file:",)) and not os.path.lexists(path):
         address = unquote(path.as_posix().removeprefix("file:"))
@@ -102,18 +102,18 @@ def keyed_path(text: str) -> tuple[int | None, Path]:
 
 
 def is_mask_file(text: str) -> bool:
-    """Return whether something to keep or to add is a path. That has a suffix, or a slash as in ``masks/``."""
+    """Return whether an entry of ``keep`` or ``add`` is a path: it has a suffix, or a slash as in ``masks/``."""
     return _PATH.search(text) is not None
 
 
 def changed_mask(text: str, change: Callable[[str], str]) -> str:
-    """Change the path in ``mask.png`` or ``48=mask.png``."""
+    """Apply a function to the path in ``mask.png`` or ``48=mask.png``."""
     frame, path = keyed_path(text)
     return ("" if frame is None else f"{frame}=") + change(str(path))
 
 
 def relative_path(folder: Path, name: str) -> str:
-    """Return a path relative to a folder, or an absolute one on another drive."""
+    """Return a path relative to a folder, or an absolute path if it is on another drive."""
     try:
         return Path(os.path.relpath(name, folder)).as_posix()
     except ValueError:

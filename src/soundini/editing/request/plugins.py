@@ -9,7 +9,7 @@ from soundini.errors import ConfigError
 def require_plugins(plugins: Mapping[str, Plugin]) -> None:
     """Raise a :class:`ConfigError` that names the package of the first effect that is missing or broken."""
     for name, plugin in plugins.items():
-        # This loads NumPy, and --help imports this file.
+        # Imported lazily: this loads NumPy, which would slow down --help.
         from soundini.sound.hearing.triggers import all_triggers, broken_effects, find_trigger
 
         if name in broken_effects():

@@ -10,10 +10,7 @@ from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 from typing import Any
 
-from pydantic import (
-    BaseModel,
-    ValidationError,
-)
+from pydantic import BaseModel, ValidationError
 
 from soundini import __version__
 from soundini.base.files import check_target, file_hash, files_in, write_whole
@@ -34,9 +31,9 @@ from soundini.models.store import OBJECTS, converted_file, weights_hash
 
 _OUTPUTS = ("output", "layer")
 MATTES = "mattes"
-"""Key of what made the mattes, among the versions of a record."""
+"""Key in ``Record.versions`` for the object tracker that made the mattes."""
 PARSER = "parser"
-"""Key of the fingerprint of the scene parser, likewise."""
+"""Key in ``Record.versions`` for the fingerprint of the scene parser."""
 _version = cache(version)
 _PACKAGES = (
     *("torch", "torchvision", "diffusers", "open-clip-torch", "numpy", "av"),
@@ -58,7 +55,7 @@ def versions() -> dict[str, str]:
 
 
 def follower_versions() -> dict[str, str]:
-    """Name what makes the mattes of objects and of exact figures here."""
+    """Return the version of this machine's object tracker: SAM, or ``rough`` for the fallback tracker."""
     weights = converted_file(OBJECTS)
     if not (weights.is_file() and can_run_network()):
         return {MATTES: "rough"}
@@ -75,13 +72,13 @@ class Plugin(BaseModel):
 class Record(BaseModel):
     """The ``.recipe.json`` next to an output: the request and the results.
 
-    On disk, paths are relative to its folder, so that it works from anywhere. Fields that are missing there are empty here.
+    On disk, paths are relative to its folder, so that it works from anywhere. Missing fields default to empty.
     """
 
     format: int = FORMAT
     request: EditRequest
     ways: tuple[Way, ...] = ()
-    """The way that each sound took."""
+    """How each sound was shown: as an effect, as a material, or by the paper's method."""
     versions: dict[str, str] = {}
     inputs: dict[str, str] = {}
     """sha256 of every input file, by its path."""
@@ -93,7 +90,7 @@ class Record(BaseModel):
     sound: dict[str, Any] = {}
     losses: dict[str, Any] = {}
     sampled: dict[str, list[str]] = {}
-    """The losses that acted, by where the edit was sampled."""
+    """The names of the active losses for each kind of sampled image, such as ``frame`` or ``tile``."""
     seams: dict[str, int | float] | None = None
     carried_masks: Any = None
     """Mask images in base64 by their sha256, see :func:`soundini.web.exported.exported_recipe`."""
@@ -183,7 +180,7 @@ def read_request(path: Path) -> dict[str, Any]:
 
 
 def dropped_from(path: Path) -> tuple[str, ...]:
-    """Name the settings that a record or a plain recipe file had changed, and that no longer exist."""
+    """List the obsolete settings that a record or a plain recipe file sets to non-default values."""
     return _read_migrated(path).dropped
 
 
@@ -212,7 +209,7 @@ def _damaged(path: Path, error: ValidationError) -> ConfigError:
 
 
 _file_hash = once_per_file()(file_hash)
-"""An edit asks twice: when its job begins, and for the record."""
+"""Cached, because an edit hashes its inputs twice: when its job begins, and for the record."""
 
 
 def hash_inputs(request: EditRequest) -> dict[str, str]:

@@ -1,4 +1,4 @@
-"""Decide how much of the silence with which a recording opens is skipped, so that the edit does not begin with nothing."""
+"""Decide how much leading silence to skip in a recording, so that the edit does not begin with unchanged frames."""
 
 from contextlib import suppress
 from fractions import Fraction
@@ -19,17 +19,17 @@ from soundini.sound.track.faint_opening import (
     seconds_before_ambience,
 )
 
-_LEAD_IN = 0.2
-"""Seconds that remain of a skipped silence. A bang needs a moment before it."""
-_SAME_LENGTH = 0.25
-"""Seconds by which the length of a recording may differ from that of a video for which it was cut."""
+_LEAD_IN_SECONDS = 0.2
+"""Seconds of the leading silence that are kept, so that a bang does not fall on the very first frame."""
+_LENGTH_TOLERANCE_SECONDS = 0.25
+"""A recording whose length is within this many seconds of the video's is assumed to be cut to that video."""
 
 
 def skipped_silence(request: EditRequest, video_seconds: float) -> float:
-    """Return the seconds by which the sound of a request starts before its edit.
+    """Return the seconds of leading silence to skip in a request's sound.
 
-    That is 0 for the video's own sound, for one as long as the video, and for one that the user has placed or given a curve.
-    A faint ambience counts as silence only if the video would end before anything louder.
+    Nothing is skipped in the video's own sound, a sound as long as the video, or a sound that the user has positioned or given an
+    envelope. Faint ambience is skipped too, but only if the video would otherwise end before anything louder.
     """
     if request.sound in (SELF, NO_SOUND) or request.driven_by:
         return 0.0
@@ -37,13 +37,13 @@ def skipped_silence(request: EditRequest, video_seconds: float) -> float:
     is_placed = config.at or config.loudest_at or config.offset or config.begin
     if is_placed or config.envelope_points or parse_envelope(config.envelope)[1]:
         return 0.0
-    if abs((contents_of(path).seconds or 0) - video_seconds) < _SAME_LENGTH:
+    if abs((contents_of(path).seconds or 0) - video_seconds) < _LENGTH_TOLERANCE_SECONDS:
         return 0.0
     silence = level_of(path, config.track, config.part).silence
     if silence > LONG_SILENCE_SECONDS:
         ambience = _ambience_begins(path, config.track, config.part)
-        silence = ambience if silence - ambience + _LEAD_IN < video_seconds else silence
-    return round(silence - _LEAD_IN, 1) if silence > LONG_SILENCE_SECONDS else 0.0
+        silence = ambience if silence - ambience + _LEAD_IN_SECONDS < video_seconds else silence
+    return round(silence - _LEAD_IN_SECONDS, 1) if silence > LONG_SILENCE_SECONDS else 0.0
 
 
 def note_of_silence(file: Path | str, seconds: float) -> Message:
@@ -67,7 +67,7 @@ def keeping_silence(request: EditRequest) -> EditRequest:
 
 @once_per_file()
 def _ambience_begins(path: Path, track: int, part: tuple[Fraction, Fraction | None]) -> float:
-    """Return the second at which a faint ambience begins in the quiet opening of a recording, or else the end of that."""
+    """Return the time at which faint ambience begins in a recording's quiet opening, or the opening's end if it has none."""
     level = level_of(path, track, part)
     start = max(0.0, level.silence - LONGEST_AMBIENCE_SECONDS)
     opening = load_sound(path, start=start, end=level.silence, track=track, part=part)
@@ -76,5 +76,5 @@ def _ambience_begins(path: Path, track: int, part: tuple[Fraction, Fraction | No
 
 @once_per_file()
 def level_of(path: Path, track: int, part: tuple[Fraction, Fraction | None]) -> Level:
-    """Measure a recording of any length without keeping its samples."""
+    """Measure the loudness of a recording of any length without keeping its samples."""
     return full_level(load_sound(path, end=0.0, track=track, part=part))

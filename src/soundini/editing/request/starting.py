@@ -26,18 +26,18 @@ from soundini.models.hub import LISTENERS, PRIORS, pinned
 from soundini.models.ready import READY_PACK
 from soundini.models.store import LAPTOP_PACKS, PACKS, SMALL_PACK
 
-_ALL_AT_ONCE = ("compute.chunk", 0)
-"""What a record of the pipeline has in place of ``auto`` if a whole window fitted into memory."""
+_UNCHUNKED = ("compute.chunk", 0)
+"""The recorded value of ``compute.chunk=auto`` if a whole window fitted into memory. It is not a change by the user."""
 PLAIN_PRESETS = ("fast", "quality")
-"""Presets that each pack adapts to itself."""
+"""Generic presets, whose values depend on the pack."""
 WITHOUT_FRAMES = (EMBEDDED, *MATERIAL_PACKS)
 """Packs that draw or make materials, and sample no frames."""
 SUBJECTS = ("effect.name", "guidance.text", "sound.heard_as")
-"""Settings that each say what is shown."""
+"""Alternative settings for choosing what is shown."""
 
 
 def named_models(models: str | None, preset: str | None = None, prior: object = None) -> str | None:
-    """Return the pack that a user asks for: by its name, by a prior, or by a preset that was made for it."""
+    """Return the pack that a user names, or that a custom prior or a pack-specific preset implies."""
     is_small = prior or preset in (PIPELINE, PAPER)
     return models or (SMALL_PACK if is_small else preset if preset in PACKS else None)
 
@@ -74,7 +74,7 @@ def starting_fields(
     is_untuned = not is_tuned(fields["recipe"], EMBEDDED)
     has_presets = old in PRESET_PACKS or new in PRESET_PACKS
     is_other = not is_same_prior or (new != old and (has_presets or is_untuned))
-    # A recipe by itself that has settings of sampling was written for these models.
+    # A bare recipe (not a record) with sampling settings is assumed to be written for these models.
     if not preset and not (is_other if is_recorded else is_untuned and has_presets):
         return fields
     is_alike = is_same_prior and not preset and not {old, new} & {EMBEDDED, READY_PACK}
@@ -92,20 +92,20 @@ def starting_fields(
 
 
 def for_other_way(request: EditRequest, given: Collection[str]) -> EditRequest:
-    """Reset the stored settings that nothing reads any more, if the ``given`` options change what is shown."""
+    """Reset the stored settings that have become unused, if the ``given`` options change what is shown."""
     is_other = any(name in given for name in (*SUBJECTS, "method"))
     return without_unread(request, given) if is_other else request
 
 
 def changes_of(recipe: Recipe, models: str) -> dict[str, Any]:
-    """Return what was changed in the preset of a recipe. No pack adapts that of a sound that is only drawn."""
+    """Return the settings that differ from a recipe's preset. A drawn sound is compared with the embedded models' preset."""
     return differing(
         recipe, preset_for(EMBEDDED if recipe.method == "drawn" else models, recipe.preset)
     )
 
 
 def is_tuned(recipe: Recipe, models: str) -> bool:
-    """Return whether a recipe says how to sample, by its preset or by a setting."""
+    """Return whether a recipe customises sampling, by its preset or by a setting."""
     return recipe.preset not in PLAIN_PRESETS or any(map(is_tuning, changes_of(recipe, models)))
 
 
@@ -118,17 +118,17 @@ def carried_over(
     *,
     with_sampling: bool = True,
 ) -> Recipe:
-    """Apply what was changed in a preset of some models to the preset of others.
+    """Move a recipe from the ``old`` models to the ``new`` ones: apply the user's changes to the new models' preset.
 
     Args:
-        preset: the new preset. By default ``quality`` stays, and any other becomes that of the new models.
-        with_sampling: whether changes to the settings of sampling are kept. The text always is.
+        preset: the new preset. By default ``quality`` stays, and any other preset becomes the new models' default.
+        with_sampling: whether changed sampling settings are kept. The text prompt is always kept.
     """
     name, changes = recipe.preset, changes_of(with_open_encoder(recipe), old)
     if recipe.samples_frames:
-        changes = dict(item for item in changes.items() if item != _ALL_AT_ONCE)
+        changes = dict(item for item in changes.items() if item != _UNCHUNKED)
     changes["region.explicit_feather"] = recipe.region.explicit_feather
-    if recipe.region.explicit_feather:  # it may equal that of the old preset
+    if recipe.region.explicit_feather:  # even if it equals the old preset's value
         changes["region.feather"] = recipe.region.feather
     has_quality = new in LAPTOP_PACKS or new not in PACKS
     preset = preset or (name if name == "quality" and has_quality else preset_of(new))
@@ -142,10 +142,10 @@ def carried_over(
 
 
 def with_options(recipe: Recipe, values: Mapping[str, Any]) -> Recipe:
-    """Change settings by their dotted names. One that says what is shown replaces what the recipe said in another way."""
+    """Change settings by their dotted names. Setting one of :data:`SUBJECTS` clears the recipe's other subjects."""
     if not any(values.get(name) for name in SUBJECTS):
         return with_values(recipe, values)
-    # Beside a material, the sounds that are drawn were recorded with this method.
-    is_reopened = recipe.method == "drawn" and values.get("guidance.text")
-    plain = dict.fromkeys(SUBJECTS, "") | ({"method": "auto"} if is_reopened else {})
+    # In an edit with a material, the other sounds were recorded as ``drawn``. A new text resets that to ``auto``.
+    resets_method = recipe.method == "drawn" and values.get("guidance.text")
+    plain = dict.fromkeys(SUBJECTS, "") | ({"method": "auto"} if resets_method else {})
     return with_values(with_values(recipe, plain), values)

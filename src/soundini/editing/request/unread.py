@@ -32,12 +32,12 @@ def without_unread(request: EditRequest, given: Collection[str]) -> EditRequest:
     recipes = []
     for single in request.each:
         unread = [name for name in _unread(single, request) if name not in given]
-        usual = (
+        preset = (
             preset_for(single.models, single.recipe.preset, single.prior)
             if unread
             else single.recipe
         )
-        recipes.append(with_values(single.recipe, {name: setting(usual, name) for name in unread}))
+        recipes.append(with_values(single.recipe, {name: setting(preset, name) for name in unread}))
     return request.with_recipes(recipes)
 
 
@@ -50,7 +50,7 @@ def _unread(single: EditRequest, request: EditRequest) -> list[str]:
 
 
 def _changes(single: EditRequest) -> dict[str, object]:
-    """Return the settings that come neither from a recipe's preset, nor from what its models make of that."""
+    """Return the settings that this sound does not read, and that differ from both its plain and its model-adapted preset."""
     recipe = single.recipe
     changes = differing(recipe, load_preset(recipe.preset))
     if not (unread := {name: value for name, value in changes.items() if not _reads(single, name)}):

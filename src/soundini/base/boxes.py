@@ -1,4 +1,4 @@
-"""Rectangles in a frame, in pixels, and the sizes to which their content is scaled for a network."""
+"""Bounding boxes in pixels, the region of interest around a mask, and the size to which a crop is scaled for a network."""
 
 import math
 from dataclasses import dataclass
@@ -41,7 +41,7 @@ class Box:
         return Box(x, y, max(self.right, other.right) - x, max(self.bottom, other.bottom) - y)
 
     def inner_edges(self, frame_size: tuple[int, ...]) -> tuple[int, int, int, int]:
-        """Return whether the left, right, top and bottom edges lie inside a frame, as 1 or 0."""
+        """Return a flag for the left, right, top and bottom edge: 1 if the edge is strictly inside the frame, otherwise 0."""
         height, width = frame_size
         return int(self.x > 0), int(self.right < width), int(self.y > 0), int(self.bottom < height)
 
@@ -88,11 +88,11 @@ def roi_box(
 
 
 def _centred_start(centre: float, side: int, frame_side: int) -> int:
-    """Return the first pixel of a side that is centred on a point, and moved into the frame if it fits there."""
-    first = round(centre - side / 2)
+    """Return the start coordinate of a box side that is centred on ``centre``, shifted into the frame if it fits."""
+    start = round(centre - side / 2)
     if side > frame_side:
         return (frame_side - side) // 2
-    return min(max(first, 0), frame_side - side)
+    return min(max(start, 0), frame_side - side)
 
 
 def bounds(mask: np.ndarray) -> Box | None:

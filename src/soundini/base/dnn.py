@@ -28,7 +28,7 @@ _Attribute = int | float | str | tuple[int, ...]
 
 @contextmanager
 def reading_weights(path: Path, what: str, fetched_as: str = "") -> Iterator[dict[str, np.ndarray]]:
-    """Read a ``.safetensors`` file as ``float32``, for a block that builds a network from it.
+    """Read a ``.safetensors`` file as ``float32``, for a ``with`` block that builds a network from the weights.
 
     Args:
         what: a name for the network, for the error message.
@@ -97,12 +97,12 @@ class Graph:
         norm: str | None = None,
         eps: float = 1e-5,
     ) -> Value:
-        """Add the ``Conv2d`` of that name.
+        """Add a ``Conv2d`` with the weights stored under ``name``.
 
         Args:
-            pads: zeros at the top, left, bottom and right. By default, half the kernel on every side.
+            pads: zero padding at the top, left, bottom and right. By default, half the kernel on every side.
             norm: name of a ``BatchNorm2d`` to fold into the convolution, which then has no bias of its own.
-            eps: the epsilon of that norm.
+            eps: the epsilon of the batch norm.
 
         Raises:
             KeyError: a weight is missing.
@@ -138,7 +138,7 @@ class Graph:
         return self._layer("Clip", [x.name, *bounds], x.channels)
 
     def gelu(self, x: Value) -> Value:
-        """Add the exact GELU, in the steps that OpenCV recognises and fuses."""
+        """Add the exact GELU, as the sequence of operators that OpenCV recognises and fuses."""
         erf = self._layer("Erf", [self._with_constant("Div", x, np.array(2**0.5)).name], x.channels)
         product = self._layer(
             "Mul", [x.name, self._with_constant("Add", erf, np.array(1)).name], x.channels
@@ -146,7 +146,7 @@ class Graph:
         return self._with_constant("Mul", product, np.array(0.5))
 
     def linear(self, x: Value, name: str, gain: np.ndarray | float = 1.0) -> Value:
-        """Add the ``Linear`` of that name, whose outputs are multiplied by ``gain``."""
+        """Add a ``Linear`` with the weights stored under ``name``, and multiply its outputs by ``gain``."""
         weight = self.weights[f"{name}.weight"].T * gain
         if len(weight) != x.channels:
             raise ValueError(f"{name} has the wrong shape")
@@ -154,12 +154,12 @@ class Graph:
         return self._with_constant("Add", x, self.weights[f"{name}.bias"] * gain)
 
     def layer_norm(self, x: Value, name: str, eps: float) -> Value:
-        """Add the ``LayerNorm`` of that name."""
+        """Add a ``LayerNorm`` with the weights stored under ``name``."""
         affine = [self._constant(self.weights[f"{name}.{part}"]) for part in ("weight", "bias")]
         return self._layer("LayerNormalization", [x.name, *affine], x.channels, axis=2, epsilon=eps)
 
     def attention(self, x: Value, names: Sequence[str], head_width: int) -> Value:
-        """Add self-attention with several heads, given the names of the ``Linear`` of its queries, keys and values."""
+        """Add multi-head self-attention. ``names`` are the names of the query, key and value projections."""
         query = self.linear(x, names[0], head_width**-0.5)
         key, value = (self.linear(x, name) for name in names[1:])
         width = query.channels
@@ -188,9 +188,9 @@ class Graph:
         return self._layer("Add", [x.name, y.name], x.channels)
 
     def mean(self, x: Value) -> Value:
-        """Add the mean over the image, repeated at every pixel.
+        """Add global average pooling, with the result repeated at every pixel.
 
-        A single pixel would not do, because OpenCV cannot broadcast the output of a convolution in a sum.
+        A 1x1 output would not work, because OpenCV cannot broadcast the output of a convolution in a sum.
         """
         zeros = self._with_constant("Mul", x, np.array(0))
         return self.add(zeros, self._layer("GlobalAveragePool", [x.name], x.channels))
@@ -247,7 +247,7 @@ class Graph:
 
 
 class Network:
-    """A finished graph. Threads may share it: their calls take turns."""
+    """A graph that is loaded into OpenCV and ready to run. It is thread-safe, because a lock serialises the calls."""
 
     def __init__(self, graph: Graph, *outputs: Value) -> None:
         self._net = cv2.dnn.readNetFromONNX(np.frombuffer(graph.onnx(*outputs), np.uint8))
@@ -260,7 +260,7 @@ class Network:
 
     def run(self, image: np.ndarray) -> list[np.ndarray]:
         """Compute all outputs."""
-        # A plain array of three dimensions would be taken for an image with channels.
+        # OpenCV would interpret a plain three-dimensional array as an image with channels.
         batch = cv2.Mat(np.ascontiguousarray(image[None], np.float32), wrap_channels=False)
         with self._lock:
             self._net.setInput(batch)

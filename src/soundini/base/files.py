@@ -1,4 +1,4 @@
-"""Write, delete, lock and hash files without ever harming a user's own.
+"""Write, delete, lock and hash files, without ever overwriting an input or deleting a user's file.
 
 An output is written under a hidden *partial* name and renamed when it is complete. All deleting goes through
 :func:`delete_own`, which removes only names that soundini writes.
@@ -26,12 +26,12 @@ from soundini.errors import ConfigError, MediaError, Message
 HOME_VARIABLE = "SOUNDINI_HOME"
 ON_WINDOWS = sys.platform == "win32"
 _PARTIAL_NAME = re.compile(r"\.(.+)\.\w+\.part(\.[^.]*)?", re.DOTALL)
-"""The names that :func:`partial_path` gives."""
+"""Matches the file names that :func:`partial_path` returns."""
 _LOCK_MARKER = re.compile(r"\d+\n(\S+)\n(?:\S+\n)?")
-"""What filelock writes on a disk without ``flock``: the process ID, the host name, and the start time of the process."""
-_NOT_IN_WINDOWS_NAMES = re.compile(r'[<>:"|?*]|[ .]$')
+"""Matches what filelock writes on a file system without ``flock``: the process ID, host name and process start time."""
+_INVALID_WINDOWS_NAME = re.compile(r'[<>:"|?*]|[ .]$')
 _MAX_WINDOWS_PATH_CHARS = 259
-"""Windows can lift this limit, but does not by default."""
+"""The default limit of Windows. Long paths can be enabled there, but usually are not."""
 _RENAME_TIMEOUT_SECONDS = 2.0
 """Seconds to wait on Windows until a program, such as a virus scanner, closes the file."""
 _SYSTEM_FILE_NAME = re.compile(
@@ -52,19 +52,19 @@ def check_output(path: str | Path, inputs: Iterable[str | Path] = ()) -> Path:
 
 
 def check_writable(path: Path) -> None:
-    """Create a file next to a path and remove it again, because mode bits do not prove that this works."""
+    """Check that a path is writable by creating and removing a file next to it. Permission bits alone are not reliable."""
     if not path.parent.is_dir():
         raise MediaError("{folder}: no such folder; create it first", folder=path.parent)
     PartialFile(path).discard()
 
 
 def check_target(path: Path, inputs: Iterable[str | Path] = ()) -> None:
-    """Refuse a path that is an input, or that is not a plain file.
+    """Refuse an output path that is also an input, or that is not a regular file.
 
     Symbolic links are refused: following one would overwrite another file, and replacing it would lose the link.
     """
     # With a colon in the name, Windows would write to a hidden stream of another file.
-    if ON_WINDOWS and _NOT_IN_WINDOWS_NAMES.search(path.name):
+    if ON_WINDOWS and _INVALID_WINDOWS_NAME.search(path.name):
         raise MediaError(
             '{file}: Windows allows no < > : " | ? * in a name, nor a dot or space at its end; '
             "choose another name",
@@ -102,7 +102,7 @@ def open_to_append(path: Path) -> TextIO:
 
 
 class PartialFile:
-    """A file that appears only when it is complete.
+    """A file that is written atomically, so that it appears only when it is complete.
 
     It is written under a hidden name in the same folder, :attr:`partial`, and :meth:`commit` renames it.
     Without :meth:`commit` it is removed at the end of the ``with`` block.
@@ -128,7 +128,7 @@ class PartialFile:
         self.discard()
 
     def commit(self) -> None:
-        """Flush the content to disk, and give the file its name."""
+        """Flush the content to disk, and rename the file to its final path."""
         with writing(self.path):
             with self.partial.open("rb+") as file:
                 os.fsync(file.fileno())
@@ -151,7 +151,7 @@ def delete_own(path: Path, names: str) -> None:
 
     Args:
         names: a regular expression for the names that soundini writes. Inside a folder, it must match the relative path of
-            each file and subfolder, with ``/``. A partial file also matches by the name that it would get.
+            each file and subfolder, with ``/``. A partial file also matches by its final name.
     """
     if path.is_dir() and not path.is_symlink():
         _delete_in(path, names, "")
@@ -177,12 +177,12 @@ def _delete_in(folder: Path, names: str, prefix: str) -> None:
 
 def _matches(path: Path, names: str, prefix: str = "") -> bool:
     partial = _PARTIAL_NAME.fullmatch(path.name)
-    finished = "".join(partial.groups("")) if partial else path.name
-    return any(re.fullmatch(names, prefix + name) for name in (path.name, finished))
+    final_name = "".join(partial.groups("")) if partial else path.name
+    return any(re.fullmatch(names, prefix + name) for name in (path.name, final_name))
 
 
 def rename_over(source: Path, target: Path) -> None:
-    """Rename a file over another one, or a folder to a free name. On Windows, wait while another program has it open."""
+    """Rename a file, replacing the target, or a folder to an unused name. On Windows, retry while the file is in use."""
     deadline = time.monotonic() + _RENAME_TIMEOUT_SECONDS
     while True:
         try:
@@ -195,7 +195,7 @@ def rename_over(source: Path, target: Path) -> None:
 
 
 def replace_folder(source: Path, target: Path, names: str) -> None:
-    """Rename a folder over another, whose content :func:`delete_own` deletes by ``names``. On failure, the old folder stays."""
+    """Replace the folder ``target`` with ``source``, or keep it on failure. For ``names``, see :func:`delete_own`."""
     old = source.with_name(f"{source.name}.old")
     if target.exists():
         delete_own(old, names)  # left by a killed process
@@ -211,7 +211,7 @@ def replace_folder(source: Path, target: Path, names: str) -> None:
 
 
 def write_durably(path: Path, data: bytes) -> None:
-    """Write a file that is complete or missing after a power loss.
+    """Write a file atomically, so that a power loss cannot leave it incomplete.
 
     Only one process may write it at a time. The hidden name is always the same, so killed processes leave at most one file.
     """
@@ -259,25 +259,25 @@ def writing(path: Path, *other_errors: type[Exception]) -> Iterator[None]:
 
 
 def write_error(path: Path, error: Exception) -> MediaError:
-    """Make an error that says why writing failed and what to do."""
-    number = getattr(error, "errno", None)
+    """Convert a failed write into an error that tells the user the cause and the remedy."""
+    code = getattr(error, "errno", None)
     too_long = ON_WINDOWS and len(str(path.absolute())) > _MAX_WINDOWS_PATH_CHARS
-    if number in (errno.ENOSPC, errno.EDQUOT):
+    if code in (errno.ENOSPC, errno.EDQUOT):
         return MediaError("{file}: the disk is full; free some space and run again", file=path)
     was_renamed = getattr(error, "filename2", None) is not None
-    if ON_WINDOWS and number == errno.EACCES and (was_renamed or path.is_file()):
+    if ON_WINDOWS and code == errno.EACCES and (was_renamed or path.is_file()):
         return MediaError(
             "{file}: another program has it open; close it there and run again", file=path
         )
-    if number in (errno.EACCES, errno.EPERM, errno.EROFS, errno.EEXIST, errno.ENOTDIR):
+    if code in (errno.EACCES, errno.EPERM, errno.EROFS, errno.EEXIST, errno.ENOTDIR):
         return MediaError(
             "{folder}: cannot be written to; choose another folder", folder=path.parent
         )
-    if number == errno.EFBIG:
+    if code == errno.EFBIG:
         return MediaError(
             "{file}: the file is too large for this disk; choose another folder", file=path
         )
-    if number == errno.ENAMETOOLONG or too_long:
+    if code == errno.ENAMETOOLONG or too_long:
         return MediaError("{file}: the name is too long; choose a shorter one", file=path)
     why = getattr(error, "strerror", None) or str(error) or type(error).__name__
     if not isinstance(error, OSError):  # an encoder or the muxer
@@ -291,15 +291,15 @@ def write_error(path: Path, error: Exception) -> MediaError:
     )
 
 
-def take_lock(path: Path, held_message: Message, patience: float = 0.0) -> FileLock:
+def take_lock(path: Path, held_message: Message, timeout: float = 0.0) -> FileLock:
     """Lock a file, so that one process at a time uses its folder.
 
-    The system releases the lock when the process ends. On a disk without ``flock``, the next process on the same machine does.
+    The lock is released when the process ends. Without ``flock``, the next process on the same machine clears the stale lock.
 
     Args:
         path: the file to lock; it is created if it does not exist.
         held_message: the error if another process holds the lock.
-        patience: seconds to wait for the lock.
+        timeout: seconds to wait for the lock.
     """
     if path.is_symlink():  # opening it would empty the file that it points to
         raise ConfigError("{file} is a symbolic link; delete it", file=path)
@@ -310,7 +310,7 @@ def take_lock(path: Path, held_message: Message, patience: float = 0.0) -> FileL
         )
     lock = FileLock(path)
     try:
-        lock.acquire(timeout=patience)
+        lock.acquire(timeout=timeout)
     except Timeout:
         marker = _LOCK_MARKER.fullmatch(_read_lock(path))
         if marker and marker[1] != socket.gethostname():
@@ -340,7 +340,7 @@ def is_system_file(path: Path) -> bool:
 
 
 def files_in(folder: Path) -> list[Path]:
-    """List the content of a folder by name, without files that operating systems create."""
+    """List the content of a folder, sorted by name, without files that operating systems create."""
     # The names are sorted, because Windows sorts paths without regard to case.
     return sorted(
         (p for p in folder.iterdir() if not is_system_file(p)), key=lambda path: path.name
@@ -348,7 +348,7 @@ def files_in(folder: Path) -> list[Path]:
 
 
 def file_hash(path: Path) -> str:
-    """Compute the SHA-256 of a file, or for a folder that of the hashes of its files."""
+    """Compute the SHA-256 of a file. For a folder, hash the concatenated hashes of its files."""
     if path.is_dir():
         hashes = map(file_hash, files_in(path))
         return hashlib.sha256("".join(hashes).encode()).hexdigest()
@@ -357,7 +357,7 @@ def file_hash(path: Path) -> str:
 
 
 def home_folder() -> Path:
-    """Return the folder for weights and jobs: ``$SOUNDINI_HOME``, or one in the user's cache."""
+    """Return the folder for weights and jobs: ``$SOUNDINI_HOME``, or by default ``soundini`` in the user's cache folder."""
     if os.environ.get(HOME_VARIABLE):
         return Path(os.environ[HOME_VARIABLE]).expanduser()
     cache = os.environ.get("XDG_CACHE_HOME")

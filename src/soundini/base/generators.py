@@ -19,14 +19,14 @@ def finish[Event, Result](
 
 
 def map_events[Event, Result, Mapped](
-    work: Generator[Event, None, Result], change: Callable[[Event], Mapped | None]
+    work: Generator[Event, None, Result], convert: Callable[[Event], Mapped | None]
 ) -> Generator[Mapped, None, Result]:
-    """Apply a function to the events of a generator, and return its result. An event that becomes None is dropped."""
+    """Yield the converted events of a generator, and return the generator's result. Events converted to None are dropped."""
     with closing(work):
         while True:
             try:
                 event = next(work)
             except StopIteration as end:
                 return end.value
-            if (changed := change(event)) is not None:
-                yield changed
+            if (mapped := convert(event)) is not None:
+                yield mapped

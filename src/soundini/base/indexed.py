@@ -1,4 +1,4 @@
-"""Lazy sequences, such as the masks of a video, whose items are computed or read only when they are asked for."""
+"""Lazy sequences, such as the masks of a video, whose items are computed or read only on access."""
 
 from dataclasses import dataclass
 from typing import Protocol
@@ -14,7 +14,7 @@ class Indexed[Item](Protocol):
 
 @dataclass(frozen=True)
 class Picked[Item]:
-    """A lazy view of the items of ``whole`` at the indices ``rows``."""
+    """A lazy view that selects the indices ``rows`` from the full sequence ``whole``."""
 
     whole: Indexed[Item]
     rows: list[int]

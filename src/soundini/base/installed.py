@@ -10,7 +10,7 @@ from soundini.errors import ModelError
 
 
 def is_installing() -> bool:
-    """Return whether ``make web`` is still installing torch. What is imported meanwhile stays broken in this process."""
+    """Return whether ``make web`` is still installing torch. A half-installed package would stay broken once imported."""
     marker = os.environ.get("SOUNDINI_INSTALLING")
     return marker is not None and Path(marker).is_file()
 

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     import torch
 
 FREE_FRACTION = 0.85
-"""The fraction of the free memory that an edit plans with, because allocators leave gaps and libraries need room."""
+"""Fraction of the free memory that an edit may budget for. The rest covers fragmentation and the overhead of libraries."""
 # The options of glibc's mallopt, from malloc.h.
 _M_TRIM_THRESHOLD = -1
 _M_MMAP_THRESHOLD = -3
@@ -34,7 +34,7 @@ def free_bytes(device: torch.device | None = None) -> int:
         idle = torch.cuda.memory_reserved(device) - torch.cuda.memory_allocated(device)
         return torch.cuda.mem_get_info(device)[0] + idle
     free = min([psutil.virtual_memory().available, *_free_in_cgroups()])
-    if device is not None and device.type == "mps":  # it may take only a part of the shared memory
+    if device is not None and device.type == "mps":  # MPS may use only part of the unified memory
         import torch
 
         allowed = torch.mps.recommended_max_memory() - torch.mps.current_allocated_memory()
@@ -43,7 +43,7 @@ def free_bytes(device: torch.device | None = None) -> int:
 
 
 def used_bytes(device: torch.device | None = None) -> int:
-    """Return the bytes that this process uses: of tensors on a GPU, otherwise of resident memory."""
+    """Return this process's memory use in bytes: the allocated tensors on a CUDA device, otherwise the resident set size."""
     if device is not None and device.type == "cuda":
         import torch
 
@@ -52,7 +52,7 @@ def used_bytes(device: torch.device | None = None) -> int:
 
 
 def _free_in_cgroups() -> Iterator[int]:
-    """Yield the free bytes under each memory limit of this process's cgroups, version 2 or 1. Inactive cache counts as free."""
+    """Yield the free bytes under each memory limit of this process's cgroups, version 2 or 1. Inactive page cache is free."""
     lines = OWN_CGROUPS.read_text("utf-8").splitlines() if OWN_CGROUPS.exists() else []
     for line in lines:
         number, controllers, path = line.split(":", 2)
@@ -78,13 +78,13 @@ def _free_in_cgroups() -> Iterator[int]:
 def return_memory() -> None:
     """Return unused memory from the heap to the system (glibc only).
 
-    Tensors of many sizes fragment the heap, so a long job would grow.
+    Tensors of many sizes fragment the heap, so the memory use of a long job would otherwise keep growing.
     """
     _call_glibc("malloc_trim", 0)
 
 
 def share_one_heap() -> None:
-    """Let every thread reuse the memory that another has freed, and keep it until :func:`return_memory` (glibc only)."""
+    """Make all threads share one malloc arena, which keeps freed memory for reuse until :func:`return_memory` (glibc only)."""
     _call_glibc("mallopt", _M_ARENA_MAX, 1)
     _call_glibc("mallopt", _M_MMAP_THRESHOLD, 2**25)
     _call_glibc("mallopt", _M_TRIM_THRESHOLD, 2**28)

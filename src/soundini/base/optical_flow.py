@@ -9,7 +9,7 @@ from soundini.base.pixels import flow_ends, grey, read
 from soundini.base.threads import one_thread
 
 Quality = Literal["coarse", "quick", "medium", "rough", "fine"]
-_SEARCHES: dict[Quality, tuple[int, int]] = {
+_DIS_SETTINGS: dict[Quality, tuple[int, int]] = {
     "coarse": (cv2.DISOPTICAL_FLOW_PRESET_ULTRAFAST, 1),
     "quick": (cv2.DISOPTICAL_FLOW_PRESET_ULTRAFAST, 0),
     "medium": (cv2.DISOPTICAL_FLOW_PRESET_MEDIUM, 1),
@@ -20,14 +20,14 @@ _SEARCHES: dict[Quality, tuple[int, int]] = {
 
 
 def estimate_flow(source: np.ndarray, target: np.ndarray, quality: Quality = "fine") -> np.ndarray:
-    """Return how far each pixel of ``source`` has moved in ``target``, as ``[H, W, 2]`` pixels to the right and down.
+    """Return the displacement of each pixel from ``source`` to ``target``, as ``[H, W, 2]`` pixels to the right and down.
 
     Args:
         source: ``uint8``, grey or RGB, like ``target``.
-        quality: the values are listed from the fastest to the best. ``rough`` takes half the time of ``fine``, and suits a flow
-            that is blurred afterwards.
+        quality: ``Quality`` lists the presets from the fastest to the most accurate. ``rough`` has the full resolution of
+            ``fine`` but fewer iterations. It takes half the time, and suits a flow that is blurred afterwards.
     """
-    preset, finest_level = _SEARCHES[quality]
+    preset, finest_level = _DIS_SETTINGS[quality]
     # An engine has state, and cannot be shared between threads.
     engine = cv2.DISOpticalFlow.create(preset)
     engine.setFinestScale(finest_level)

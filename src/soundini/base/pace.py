@@ -1,4 +1,4 @@
-"""Measure how fast this machine is, so that the estimated duration of an edit holds on any machine."""
+"""Measure how fast this machine is, so that the estimated duration of an edit can be scaled to it."""
 
 import time
 from collections.abc import Callable
@@ -10,7 +10,7 @@ import numpy as np
 from soundini.base.threads import one_thread
 
 _REFERENCE_SECONDS = 2.5e-3
-"""The time of the benchmark on one core of an AMD EPYC with AVX-512, on which the constants of the estimates were measured."""
+"""Benchmark time on the reference machine, one core of an AMD EPYC with AVX-512. All time estimates were calibrated there."""
 _MIN_RUNS = 16
 
 
@@ -29,10 +29,10 @@ def slowness() -> float:
 
 
 def time_trial(work: Callable[[], object]) -> tuple[float, float]:
-    """Run a short function several times in this thread.
+    """Time a short function by running it several times in this thread.
 
     Returns:
-        The seconds of one undisturbed run, and the ratio of wall time to processor time, which rises on a busy machine.
+        The best-case seconds per run, and the ratio of wall time to processor time, which rises on a busy machine.
     """
     wall_times, processor_start = [time.perf_counter()], time.thread_time()
     # On Windows, the processor clock ticks only every 16 ms.
@@ -40,5 +40,5 @@ def time_trial(work: Callable[[], object]) -> tuple[float, float]:
         work()
         wall_times.append(time.perf_counter())
     processor_seconds, durations = time.thread_time() - processor_start, np.diff(wall_times)
-    undisturbed = min(float(durations.min()), processor_seconds / len(durations))
-    return undisturbed, float(durations.sum()) / processor_seconds
+    best_seconds = min(float(durations.min()), processor_seconds / len(durations))
+    return best_seconds, float(durations.sum()) / processor_seconds

@@ -16,13 +16,13 @@ BLUR_REACH = 2.5
 _DISTANCE_GRID_SIDE = 480
 """Pixels along the longer side of the grid on which distances are computed."""
 _EDGE_CELLS = 240
-"""Cells along the longer side of the grid in which the colours beside a soft edge are averaged."""
+"""Cells along the longer side of the coarse grid on which :func:`decontaminate` computes local means."""
 _STRIP_PIXELS = 2**16
-"""Pixels that stay in the processor's cache through several operations."""
+"""Pixels per strip, few enough to stay in the CPU cache through several operations."""
 
 
 def strips(image: np.ndarray) -> Iterator[slice]:
-    """Yield the rows of horizontal strips of even height, so that several operations can run on a strip while it is cached."""
+    """Yield row slices that split an image into horizontal strips of even height, each small enough for the CPU cache."""
     height, width = image.shape[:2]
     step = 2 * math.ceil(_STRIP_PIXELS / (2 * max(width, 1)))
     return (slice(top, min(top + step, height)) for top in range(0, height, step))
@@ -44,10 +44,10 @@ def patches(field: np.ndarray, threshold: float) -> Iterator[tuple[slice, slice]
             yield slice(rows.start + top, rows.start + top + height), slice(left, left + width)
 
 
-def smoothstep(x: np.ndarray | float, low: float, height: float) -> np.ndarray:
-    """Rise smoothly from 0 at ``low`` to 1 at ``height``."""
+def smoothstep(x: np.ndarray | float, low: float, high: float) -> np.ndarray:
+    """Rise smoothly from 0 at ``low`` to 1 at ``high``."""
     t = np.asarray(np.subtract(x, low, dtype=np.float32))
-    t *= 1 / (height - low)
+    t *= 1 / (high - low)
     t.clip(0, 1, out=t)
     square = t * t
     t *= -2
@@ -57,16 +57,16 @@ def smoothstep(x: np.ndarray | float, low: float, height: float) -> np.ndarray:
 
 
 def lerp(a: np.ndarray | float, b: np.ndarray | float, alpha: np.ndarray | float) -> np.ndarray:
-    """Mix numbers or fields: ``a`` at alpha 0, ``b`` at alpha 1."""
+    """Interpolate linearly between numbers or fields: ``a`` at alpha 0, ``b`` at alpha 1."""
     return np.asarray(a + (b - a) * alpha, np.float32)
 
 
 def wrap(values: np.ndarray, size: float) -> np.ndarray:
     """Return values modulo a size. This is faster than ``%``."""
-    whole = np.floor(values / size)
-    whole *= -size
-    whole += values
-    return np.asarray(whole, np.float32)
+    result = np.floor(values / size)
+    result *= -size
+    result += values
+    return np.asarray(result, np.float32)
 
 
 def scale(image: np.ndarray, factor: np.ndarray, out: np.ndarray | None = None) -> np.ndarray:
@@ -82,16 +82,16 @@ def add_scaled(total: np.ndarray, image: np.ndarray, factor: np.ndarray) -> np.n
 
 
 def tint(light: np.ndarray, color: np.ndarray) -> np.ndarray:
-    """Turn a field of light into an image of one colour."""
+    """Multiply a field of light intensities by one RGB colour, and return the image."""
     channels = cv2.cvtColor(light.astype(np.float32, copy=False), cv2.COLOR_GRAY2RGB)
     return cv2.multiply(channels, (*color.tolist(), 0), channels)
 
 
-def blend(picture: np.ndarray, other: np.ndarray, alpha: np.ndarray) -> np.ndarray:
-    """Mix two images, or an image and one colour: all of ``other`` where the alpha is 1."""
+def blend(base: np.ndarray, other: np.ndarray, alpha: np.ndarray) -> np.ndarray:
+    """Alpha-blend ``other``, an image or a single colour, over the image ``base``."""
     if other.ndim == 1:
-        return add_scaled(tint(alpha, other), picture, 1 - alpha)
-    return cv2.blendLinear(picture, other, 1 - alpha, alpha)
+        return add_scaled(tint(alpha, other), base, 1 - alpha)
+    return cv2.blendLinear(base, other, 1 - alpha, alpha)
 
 
 def screen(image: np.ndarray, light: np.ndarray) -> None:
@@ -107,7 +107,7 @@ def grey(image: np.ndarray) -> np.ndarray:
 
 
 def blur(x: np.ndarray, sigma: float) -> np.ndarray:
-    """Blur with a Gaussian of ``sigma`` pixels. Below a tenth of a pixel nothing changes."""
+    """Blur with a Gaussian of ``sigma`` pixels. For a sigma below 0.1, the input is returned unchanged."""
     if sigma < 0.1:
         return x
     side = 2 * math.ceil(BLUR_REACH * sigma) + 1
@@ -115,7 +115,7 @@ def blur(x: np.ndarray, sigma: float) -> np.ndarray:
 
 
 def distance_inside(region: np.ndarray) -> np.ndarray:
-    """Return the distance in pixels to the edge of a region, ``bool [H, W]``. The border of the array does not count as an edge.
+    """Return the distance in pixels to the edge of a region, ``bool [H, W]``. The border of the array is not treated as an edge.
 
     Distances in large images are computed at every second or fourth pixel.
     """
@@ -128,8 +128,8 @@ def distance_inside(region: np.ndarray) -> np.ndarray:
 def mirrored_rows(surface: np.ndarray) -> np.ndarray:
     """Return, for every pixel of a horizontal surface such as water, the row of the frame that it reflects.
 
-    That row is as far above the surface's upper edge as the pixel is below it. A surface that begins at the top of the frame
-    reflects the frame upside down. The surface is where the field is above 0.5.
+    Rows are mirrored about the surface's upper edge. A surface that begins at the top of the frame reflects the frame upside
+    down. ``surface`` is a matte, which is thresholded at 0.5.
 
     Shape:
         ``[H, W]`` -> float32 ``[H, W]``.
@@ -144,13 +144,13 @@ def mirrored_rows(surface: np.ndarray) -> np.ndarray:
 def read(
     field: np.ndarray, rows: np.ndarray, columns: np.ndarray, *, tiled: bool = False
 ) -> np.ndarray:
-    """Sample a field or an image bilinearly. Beyond the border it wraps around if ``tiled``, and otherwise its edge repeats."""
+    """Sample a field or an image bilinearly. Coordinates wrap around if ``tiled``, and are otherwise clamped to the edge."""
     border = cv2.BORDER_WRAP if tiled else cv2.BORDER_REPLICATE
     return cv2.remap(field, columns, rows, cv2.INTER_LINEAR, borderMode=border)
 
 
 def flow_ends(flow: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-    """Return the row and the column that each pixel moves to, by an optical flow ``[H, W, 2]`` (right, down)."""
+    """Return the destination row and column of each pixel, given an optical flow ``[H, W, 2]`` (right, down)."""
     rows = flow[..., 1] + np.arange(flow.shape[0], dtype=np.float32)[:, None]
     return rows, flow[..., 0] + np.arange(flow.shape[1], dtype=np.float32)
 
@@ -167,16 +167,16 @@ def decontaminate(image: np.ndarray, alpha: np.ndarray, cover: np.ndarray) -> No
     rows, columns = np.divmod(np.flatnonzero(is_soft), alpha.shape[1])
     if not len(rows):
         return
-    cell = max(2, round(max(alpha.shape) / _EDGE_CELLS))
-    top, left = (max(0, each.min() // cell - 2) * cell for each in (rows, columns))
-    box = np.s_[top : rows.max() + 3 * cell, left : columns.max() + 3 * cell]
-    if min(alpha[box].shape) < cell:
+    step = max(2, round(max(alpha.shape) / _EDGE_CELLS))
+    top, left = (max(0, axis.min() // step - 2) * step for axis in (rows, columns))
+    box = np.s_[top : rows.max() + 3 * step, left : columns.max() + 3 * step]
+    if min(alpha[box].shape) < step:
         return
 
     def local_mean(values: np.ndarray) -> np.ndarray:
-        small = cv2.resize(values, None, fx=1 / cell, fy=1 / cell, interpolation=cv2.INTER_AREA)
-        row = np.minimum((rows - top) // cell, len(small) - 1)
-        column = np.minimum((columns - left) // cell, small.shape[1] - 1)
+        small = cv2.resize(values, None, fx=1 / step, fy=1 / step, interpolation=cv2.INTER_AREA)
+        row = np.minimum((rows - top) // step, len(small) - 1)
+        column = np.minimum((columns - left) // step, small.shape[1] - 1)
         return blur(small, 0.8)[row, column].reshape(len(rows), -1)
 
     mean_alpha, mean_colour = local_mean(alpha[box]), local_mean(image[box])
@@ -191,7 +191,7 @@ def decontaminate(image: np.ndarray, alpha: np.ndarray, cover: np.ndarray) -> No
 
 
 def read_lattice(values: np.ndarray, rows: np.ndarray, columns: np.ndarray) -> np.ndarray:
-    """Sample a grid of values bicubically, at rows and columns that count its nodes. The grid wraps around."""
+    """Sample a grid of values bicubically, at fractional row and column indices. The grid wraps around."""
     y = wrap(rows, values.shape[0])
     x = wrap(columns, values.shape[1])
     return cv2.remap(values, x, y, cv2.INTER_CUBIC, borderMode=cv2.BORDER_WRAP)

@@ -1,4 +1,4 @@
-"""Scale images down quickly and without aliasing."""
+"""Downscale images quickly and without aliasing."""
 
 from collections.abc import Sequence
 from functools import cached_property
@@ -31,7 +31,7 @@ def fit_within(image: np.ndarray, side: int) -> np.ndarray:
 
 
 class Pyramid:
-    """An image with its halved copies, which are kept so that shrinking it to several sizes is quick."""
+    """A lazily built image pyramid, which makes it quick to downscale one image to several sizes."""
 
     def __init__(self, image: np.ndarray) -> None:
         self.image = image

@@ -4,14 +4,14 @@ import numpy as np
 
 
 def runs(flags: np.ndarray) -> list[list[int]]:
-    """Return the first index of each run of true flags, and one past its last."""
+    """Return ``[start, stop]`` for each run of true flags, where ``stop`` is exclusive."""
     return np.flatnonzero(np.diff(flags, prepend=False, append=False)).reshape(-1, 2).tolist()
 
 
 def donors(is_kept: np.ndarray) -> np.ndarray:
-    """Return for each item the index of the item that takes its place. A kept item takes its own place.
+    """Return indices that fill the gaps in a sequence: a kept item maps to itself, and a dropped item to a kept one.
 
-    Each run of dropped items is replaced with the kept items just before it, or at the start with those after it.
+    Each run of dropped items is filled with the kept items just before it. A run at the start uses the kept items after it.
     """
     kept, indices = np.flatnonzero(is_kept), np.arange(len(is_kept))
     for begin, end in runs(~is_kept):

@@ -1,6 +1,6 @@
 """Write and read *sealed* files: safetensors files of arrays and JSON values, with a SHA-256 of both in their metadata.
 
-Jobs and the cache of intermediate results use them, so that a damaged file is noticed and its content is computed again.
+Jobs and the cache use them to detect a damaged file and recompute its content. The JSON values are called ``facts``.
 """
 
 import hashlib
@@ -52,7 +52,7 @@ def _digest(arrays: Mapping[str, np.ndarray], text: str) -> str:
     digest = hashlib.sha256(text.encode())
     for name in sorted(arrays):
         array = arrays[name]
-        # Stored files name their types as torch does.
+        # The prefix "torch." is part of the hash in existing files.
         digest.update(f"\n{name} torch.{array.dtype} {list(array.shape)}\n".encode())
         digest.update(array.tobytes())
     return digest.hexdigest()

@@ -6,18 +6,18 @@ import zlib
 import numpy as np
 
 
-def stable_seed(*numbers: int) -> int:
+def stable_seed(*values: int) -> int:
     """Hash integers to a 63-bit seed."""
-    digest = hashlib.blake2b("/".join(map(str, numbers)).encode(), digest_size=8).digest()
+    digest = hashlib.blake2b("/".join(map(str, values)).encode(), digest_size=8).digest()
     return int.from_bytes(digest, "little") >> 1
 
 
 class Draws:
-    """Random numbers that depend only on a seed and a name, and not on what else was drawn before.
+    """A stream of random numbers that depends only on a seed and a name, so it is independent of all other streams.
 
     Args:
-        number: tells apart several things of one name, such as the bolts of a storm.
-        variety: a factor on the spread. At 1 the numbers fill their range, and at 0 they all lie in its middle.
+        number: an index that distinguishes streams with the same name, such as one for each lightning bolt of a storm.
+        variety: scales the spread. At 1 the values cover their whole range, and at 0 they are all at its centre.
     """
 
     def __init__(self, seed: int, name: str, number: int = 0, variety: float = 1.0) -> None:

@@ -25,9 +25,9 @@ from soundini.errors import Message
 _LOG = logging.getLogger("soundini")
 
 MAX_JSON = 16 * 2**20
-"""Bytes. The record of an edit with 100,000 mask images is smaller."""
+"""Maximum size of a JSON file in bytes. This is enough for the record of an edit with 100,000 mask images."""
 _MAX_YAML_BYTES = 2**20
-"""People write YAML by hand, and its parser is slow."""
+"""Lower than the limit for JSON, because YAML files are written by hand and their parser is slow."""
 _NUMBER = re.compile(r"[+-]?(\d{1,30}\.?\d{0,30}|\.\d{1,30})(e[+-]?\d{1,3})?%?", re.ASCII)
 _COMMA_NUMBER = re.compile(r"[+-]?(0?,\d+|[1-9]\d*,(?!\d{3}$)\d+)(e[+-]?\d{1,3})?%?", re.ASCII)
 """A number with a decimal comma. 1,234 does not match, because its comma may separate thousands."""
@@ -51,7 +51,7 @@ _NO = {
 
 
 def read_text(path: Path, max_bytes: int = MAX_JSON) -> str:
-    r"""Read a file in UTF-8, or in UTF-16 or UTF-32 with a byte-order mark. Its lines come back ending in ``\n``."""
+    r"""Read a file in UTF-8, or in UTF-16 or UTF-32 with a byte-order mark. Line endings are normalised to ``\n``."""
     status = path.stat()
     if not stat.S_ISREG(status.st_mode):  # reading a pipe or a device might never end
         raise ValueError(Message("it is not a plain file"))
@@ -63,7 +63,7 @@ def read_text(path: Path, max_bytes: int = MAX_JSON) -> str:
             )
         )
     data = path.read_bytes()
-    # Only Unicode is allowed, however odd its text looks. A wrongly guessed code page would silently change names.
+    # Only Unicode is allowed, even if the decoded text looks odd. A wrongly guessed code page would silently change names.
     text = charset_normalizer.from_bytes(
         data, cp_isolation=["utf_8", "utf_16", "utf_32"], threshold=math.inf
     ).best()
@@ -88,7 +88,7 @@ def read_yaml(path: Path) -> Any:
 
 def parse_json(text: str) -> Any:
     try:
-        with _limiting_depth():
+        with _refusing_deep_nesting():
             return json.loads(text, object_pairs_hook=last_values)
     except json.JSONDecodeError as error:
         place = {"line": error.lineno, "column": error.colno, "place": error.pos}
@@ -100,7 +100,7 @@ def parse_json(text: str) -> Any:
 
 
 def last_values(pairs: Sequence[tuple[Any, Any]]) -> dict[Any, Any]:
-    """Make a dictionary, and warn of each value that a later one replaces. Comments, whose keys begin with #, may repeat."""
+    """Build a dictionary in which the last value of a repeated key wins, with a warning. Comment keys (``#...``) may repeat."""
     mapping = dict(pairs)
     for key, value in pairs if len(mapping) < len(pairs) else ():
         if mapping[key] != value and str(key)[:1] != "#":
@@ -113,7 +113,7 @@ def last_values(pairs: Sequence[tuple[Any, Any]]) -> dict[Any, Any]:
 def parse_yaml(text: str) -> Any:
     """Parse YAML or JSON.
 
-    Words and numbers in YAML stay text, because YAML would read 1:10 as 70 and ``no`` as false. Aliases are refused, because a
+    YAML scalars stay strings, because YAML would read 1:10 as 70 and ``no`` as false. Aliases are refused, because a
     few lines of nested aliases can expand to billions of settings.
     """
     if text.lstrip()[:1] in ("{", "["):
@@ -122,7 +122,7 @@ def parse_yaml(text: str) -> Any:
     import yaml
 
     class Loader(yaml.SafeLoader):
-        """A loader that refuses aliases, and converts no plain word but null."""
+        """A loader that refuses aliases, and leaves every unquoted scalar except null as a string."""
 
         yaml_implicit_resolvers = {  # noqa: RUF012 -- as PyYAML declares it
             first: [(tag, form) for tag, form in kinds if tag.endswith(":null")]
@@ -158,7 +158,7 @@ def parse_yaml(text: str) -> Any:
                 ) from None
             raise ValueError(" ".join(str(error).split())) from None
 
-    with _limiting_depth():
+    with _refusing_deep_nesting():
         return load()
 
 
@@ -175,8 +175,7 @@ def parse_table(
         lenient: whether to ignore cells beyond the last column, and unclosed quotes.
 
     Returns:
-        For each row its line number, and its non-empty cells by the name of their column in lower case. None if no line names
-        the column.
+        For each row, its line number and its non-empty cells, keyed by lower-case column name. None if no header is found.
     """
     try:
         for delimiter in ",;\t":
@@ -197,7 +196,7 @@ def parse_table(
 def _named_rows(
     names: list[str], rows: Iterator[tuple[int, list[str]]], delimiter: str, lenient: bool
 ) -> Iterator[tuple[int, dict[str, str]]]:
-    """Name the cells of the rows below a header. Columns and rows that begin with # are comments, and are not checked."""
+    """Yield each row's line number and its cells by column name. Columns and rows that begin with # are unchecked comments."""
     for name in names:
         if name and name[0] != "#" and names.count(name) > 1:
             raise ValueError(
@@ -220,7 +219,7 @@ def _named_rows(
 
 def check_quotes(table: str, delimiter: str = ",") -> None:
     """Refuse a CSV table with an unclosed quote, whose cell would swallow the following rows."""
-    # The added line lets a quote in the last row run over two lines too.
+    # An unclosed quote shows as a row that spans several lines. The extra line makes that true of the last row too.
     lines = [*io.StringIO(table, newline=""), "\n"]
     rows = csv.reader(lines, delimiter=delimiter)
     checked_lines = 0
@@ -246,7 +245,7 @@ def check_quotes(table: str, delimiter: str = ",") -> None:
 
 
 def _clean_cell(cell: str) -> str:
-    """Return a cell in one line, and without the quotes in which Windows copies a path."""
+    """Join the lines of a cell, and strip the double quotes that Windows puts around a copied path."""
     cell = re.sub(r"\s*\n\s*", " ", cell.strip())
     in_quotes = len(cell) > 2 and cell[0] == cell[-1] == '"' and cell.count('"') == 2
     return cell[1:-1] if in_quotes else cell
@@ -270,7 +269,7 @@ def parse_number(text: str) -> float:
 def parse_seconds(text: str) -> Fraction | None:
     """Parse a time with units or colons, such as 2.5s, 1:10, 0:01:10.5, 1m10s or 500 ms.
 
-    Anything else gives None, also a bare number. Compare the result with None, because a time of 0 is false too.
+    Return None for anything else, including a bare number. Compare the result with None, because a time of 0 is false too.
     """
     plain = _normalise(text)
     if _CLOCK_TIME.fullmatch(plain.removesuffix("s")):
@@ -294,7 +293,7 @@ def _normalise(text: str) -> str:
 
 
 @contextmanager
-def _limiting_depth() -> Iterator[None]:
+def _refusing_deep_nesting() -> Iterator[None]:
     try:
         yield
     except RecursionError:

@@ -1,7 +1,7 @@
 """Draw the sparks that a fire throws at each crackle of its sound.
 
-Sparks are thinner than a pixel of the diffusion model, so they are drawn over a sampled fire. Points in the frame are complex
-numbers here: the column is the real part, and the row is the imaginary part.
+Sparks are thinner than a pixel of the diffusion model, so they are drawn over the generated fire. Points in the frame are
+complex numbers here: the column is the real part, and the row is the imaginary part.
 """
 
 import cv2
@@ -10,15 +10,15 @@ import numpy as np
 from soundini.base.pixels import blur, tint
 
 _MAX_SPARKS = 32
-"""Sparks that the strongest onset throws."""
+"""Number of sparks for an onset of full strength."""
 _MAX_LIFE_SECONDS = 1.1
 _LAUNCH_SPEED = 2.8
-"""In heights of the fire a second, like the speed of the updraught."""
+"""This speed and the next are in fire heights per second."""
 _UPDRAUGHT_SPEED = 0.3
 _DRAG_SECONDS = 0.2
-"""The time in which the air slows a spark to about a third of its speed."""
+"""Time constant of the air drag: a spark slows to about a third of its speed in this time."""
 _SHUTTER_SECONDS = 0.014
-"""The exposure, which draws each spark out into a streak."""
+"""Exposure time, whose motion blur turns each spark into a streak."""
 _COLOUR = np.array([3.0, 1.15, 0.25], np.float32)
 _SUBPIXEL_BITS = 4
 
@@ -29,14 +29,14 @@ def draw_sparks(
     """Return the light of the sparks in one frame, ``[H, W, 3]``, or None if no spark is in the air.
 
     Args:
-        foot: the middle of the fire's lower edge, in pixels like its height and width.
-        onsets: ``[N, 3]``, the latest first: the age of each onset in seconds, its strength, and its number.
+        foot: the centre of the fire's lower edge. Like the fire's ``height`` and ``width``, it is in pixels.
+        onsets: ``[N, 3]``, the latest first: the age of each onset in seconds, its strength, and its index (the random seed).
     """
     if onsets[0, 0] >= _MAX_LIFE_SECONDS:
         return None
     streaks, thickness = np.zeros(size, np.uint8), max(1.0, min(size) / 360)
-    for age, strength, number in onsets[onsets[:, 0] < _MAX_LIFE_SECONDS].tolist():
-        rng = np.random.default_rng(int(number))
+    for age, strength, seed in onsets[onsets[:, 0] < _MAX_LIFE_SECONDS].tolist():
+        rng = np.random.default_rng(int(seed))
         aim, speed, life, phase, across, up = rng.random((6, round(_MAX_SPARKS * strength), 1))
         # Sparks from one point would look like a firework.
         origin = 0.5 * (across - 0.5) * width - 1j * (0.2 + 0.4 * up) * height

@@ -1,7 +1,7 @@
 """The *store*: a cache on disk for results that are slow to compute, shared by all processes of a user.
 
-Each *entry* is a folder. It holds the mattes of a tracked object, or what was computed from a video (a *clip*), or samples that
-depend on no video (a *canvas*). When the store grows beyond its limit, the least recently used entries are deleted.
+Each *entry* is a folder of one of three kinds: the mattes of a tracked object, results computed from a video (``clip-*``), or
+results that depend on no video (``canvas-*``). When the store exceeds its limit, the least recently used entries are deleted.
 """
 
 import hashlib
@@ -26,15 +26,15 @@ from soundini.base.sealed import read_sealed, serialise_sealed
 from soundini.errors import MediaError
 
 LIMIT = 2 * 10**9
-"""Bytes beyond which entries are deleted."""
+"""Maximum size of the store in bytes."""
 CLIP_SHARE = 1 / 4
-"""Fraction of the limit that all entries of one clip may take. Beyond it, their least recently used files are deleted."""
-_TRIM_SHARE = 1 / 64
-"""Fraction of the limit that is freed at once, because measuring the store takes longer than writing a file."""
+"""Maximum size of all entries of one video, as a fraction of ``LIMIT``. Their least recently used files are evicted first."""
+_EVICTION_SHARE = 1 / 64
+"""Space is freed in batches of this fraction of ``LIMIT``, because measuring the store takes longer than writing a file."""
 _HASHED_BYTES = 2**27
-"""Most bytes of a file that are read for its fingerprint. A preview of a long video must not read all of it."""
+"""Maximum number of bytes read for a file's fingerprint, so that a preview does not read the whole of a long video."""
 _CLIP_AGE_PENALTY_SECONDS = 24 * 3600
-"""Clips count as this much older, so they go before objects: they are larger, and a running edit needs its objects."""
+"""Added to the age of clip entries, so they are evicted before objects: they are larger, and a running edit needs its objects."""
 _CLIP_PREFIX = "clip-"
 _CLIP_FOLDER = re.compile(r"(clip-[0-9a-f]{24}|canvas)-[0-9a-f]{24}")
 _OBJECT_FOLDER = re.compile("[0-9a-f]{32}")
@@ -42,7 +42,7 @@ _OBJECT_PROGRESS_FILES = r"done|(for|back)wards(-\d{6})?\.npz"
 _OWN_FILES = rf"[0-9a-f]{{24}}\.safetensors|\d{{6}}\.(png|jump)|{_OBJECT_PROGRESS_FILES}"
 """The names of the files in an entry. Other files in the store are neither counted nor deleted."""
 _ANALYSIS_VERSION = 9
-"""A part of the name of a clip's entry. Raise it when a change of the analysis would find other shots, motion or mattes."""
+"""Part of the cache key of clip entries. Increment it when a code change alters the detected shots, motion or mattes."""
 
 
 def folder() -> Path:
@@ -50,7 +50,7 @@ def folder() -> Path:
 
 
 def size() -> int:
-    """Return the bytes of all that is stored."""
+    """Return the total size of the store in bytes."""
     return sum(used_bytes for _, used_bytes in _entries())
 
 
@@ -98,14 +98,14 @@ def forget(video: Path) -> None:
 
 
 class StoredArrays(ABC):
-    """An entry that maps keys to arrays with a JSON value. Any process may have filled it, and threads may share it.
+    """An entry that maps keys to arrays with a JSON value. Processes and threads may share it.
 
-    A cache only saves time, so no method raises: a damaged file counts as missing, and a failed write is ignored.
+    A cache only saves time, so no method raises: a damaged file is treated as missing, and a failed write is ignored.
     """
 
     def __init__(self) -> None:
         self._store = folder()
-        self._name = self._present_name()
+        self._name = self._current_name()
         self._reserved_bytes = 0.0
         self._lock = Lock()
         if self._name:
@@ -114,7 +114,7 @@ class StoredArrays(ABC):
     def load(self, key: object) -> tuple[dict[str, np.ndarray], Any] | None:
         """Return the arrays and the JSON value that were saved for a key with the same ``repr``."""
         path = self.path_of(key)
-        with suppress(OSError):  # a read-only store still serves
+        with suppress(OSError):  # a read-only store can still be read
             os.utime(path)
         with suppress(OSError):
             if (found := read_sealed(path)) and found[1].get("name") == path.stem:
@@ -122,15 +122,15 @@ class StoredArrays(ABC):
         return None
 
     def save(self, key: object, arrays: Mapping[str, np.ndarray], facts: object = None) -> None:
-        """Save arrays and a JSON value, unless the entry's input has changed or gone since the entry was opened."""
-        if not self._name or self._name != self._present_name():
+        """Save arrays and a JSON value, unless the entry's input has changed or been deleted since the entry was opened."""
+        if not self._name or self._name != self._current_name():
             return
         path = self.path_of(key)
         data = serialise_sealed(arrays, {"name": path.stem, "facts": facts})
         with suppress(OSError, MediaError):
             make(path.parent)
             if self._reserve(path.parent, len(data)):
-                with PartialFile(path) as file:  # no fsync: the hash reveals a power cut
+                with PartialFile(path) as file:  # no fsync: the hash detects a torn write
                     file.partial.write_bytes(data)
                     rename_over(file.partial, path)
 
@@ -138,19 +138,19 @@ class StoredArrays(ABC):
         return self._store / self._name / f"{_digest(self._name, key)}.safetensors"
 
     @abstractmethod
-    def _present_name(self) -> str:
-        """Name the entry after everything that its content depends on. Return an empty name if that input cannot be read."""
+    def _current_name(self) -> str:
+        """Return the entry's folder name, a hash of all its inputs as they are now, or "" if an input cannot be read."""
 
     def _reserve(self, entry: Path, needed: int) -> bool:
-        """Make room for some bytes in an entry, and return False if they cannot fit."""
+        """Evict files to make room for ``needed`` bytes in an entry. Return False if they cannot fit."""
         with self._lock:
             if needed > self._reserved_bytes:
-                # The last free bytes of a disk are left to the output.
+                # Leave some free disk space for the output video.
                 share = CLIP_SHARE * LIMIT
                 available = min(share, shutil.disk_usage(entry).free - share)
                 if needed > available:
                     return False
-                self._reserved_bytes = min(available, max(needed, _TRIM_SHARE * LIMIT))
+                self._reserved_bytes = min(available, max(needed, _EVICTION_SHARE * LIMIT))
                 _trim_files(_folders_of_same_clip(entry), share - self._reserved_bytes)
                 trim(entry, self._reserved_bytes)
             self._reserved_bytes -= needed
@@ -161,7 +161,7 @@ class StoredClip(StoredArrays):
     """The entry for results that were computed from a video file.
 
     Args:
-        producer: a name for what computes them, such as the fingerprint of the scene parser's weights.
+        producer: identifies the code or model that computes the results, such as the fingerprint of the scene parser's weights.
     """
 
     def __init__(self, video: Path, producer: str) -> None:
@@ -169,7 +169,7 @@ class StoredClip(StoredArrays):
         self._producer = producer
         super().__init__()
 
-    def _present_name(self) -> str:
+    def _current_name(self) -> str:
         try:
             video = _fingerprint(self._video)
         except OSError:
@@ -179,20 +179,20 @@ class StoredClip(StoredArrays):
 
 
 def _fingerprint(path: Path) -> str:
-    """Identify a file by its content, or a large one by its beginning, inode, size and times of change."""
+    """Hash a file's content. For a large file, hash its beginning, inode, size, mtime and ctime instead."""
     if not path.is_file():  # opening a pipe would wait for ever
         raise FileNotFoundError(path)
     status = path.stat()
-    return _hashed(path, (status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns))
+    return _hash_once(path, (status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns))
 
 
 @lru_cache(64)
-def _hashed(path: Path, version: tuple[int, ...]) -> str:
+def _hash_once(path: Path, metadata: tuple[int, ...]) -> str:
     digest = hashlib.blake2b()
     with path.open("rb") as file:
         while block := file.read(min(2**20, _HASHED_BYTES - file.tell())):
             digest.update(block)
-        return _digest(digest.digest(), version if file.read(1) else None)
+        return _digest(digest.digest(), metadata if file.read(1) else None)
 
 
 def _digest(*values: object) -> str:
@@ -200,7 +200,7 @@ def _digest(*values: object) -> str:
 
 
 def _folders_of_same_clip(entry: Path) -> list[Path]:
-    """Return the entries that count towards one :data:`CLIP_SHARE`: all those of a clip, or else the entry alone."""
+    """Return the entries that share one :data:`CLIP_SHARE` quota: all entries of the same video, or else just this entry."""
     if not entry.name.startswith(_CLIP_PREFIX):
         return [entry]
     return [*filter(_is_entry, entry.parent.glob(entry.name.rpartition("-")[0] + "-*"))]
@@ -217,11 +217,11 @@ def _trim_files(entries: list[Path], max_bytes: float) -> None:
 
 
 def _files_in(entry: Path) -> list[tuple[int, str, int]]:
-    """List the time of the last use, the path and the bytes of each file."""
+    """List the time of last use, the path and the size in bytes of each file."""
     found = []
     with suppress(FileNotFoundError), os.scandir(entry) as files:  # another process may delete it
         for file in files:
-            with suppress(FileNotFoundError):  # it was being written, and has its name now
+            with suppress(FileNotFoundError):  # a partial file has just been renamed
                 if re.fullmatch(_OWN_FILES, file.name):
                     found.append((file.stat().st_mtime_ns, file.path, file.stat().st_size))
     return found
@@ -235,7 +235,7 @@ def _is_entry(path: Path) -> bool:
 
 
 def _entries() -> list[tuple[Path, int]]:
-    """List the entries with their bytes, the least recently used first."""
+    """List the entries with their sizes in bytes, the least recently used first."""
     found = []
     for path in folder().glob("*"):
         with suppress(OSError):  # another process may delete it

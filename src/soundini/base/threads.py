@@ -27,7 +27,7 @@ def thread_count() -> int:
 
 @contextmanager
 def one_thread() -> Iterator[None]:
-    """Limit OpenCV to one thread, because its optical flow depends on the number. Blocks in several threads may overlap."""
+    """Limit OpenCV to one thread, because its optical flow depends on the thread count. Concurrent use is safe."""
     with _lock:
         _saved_counts.append(cv2.getNumThreads())
         if len(_saved_counts) == 1:
@@ -42,6 +42,6 @@ def one_thread() -> Iterator[None]:
 
 
 def map_in_threads[Result](work: Callable[..., Result], *arguments: Iterable[Any]) -> list[Result]:
-    """Call a function on each set of arguments in a pool of threads, while OpenCV itself uses only one."""
+    """Call a function on each set of arguments in a thread pool, while OpenCV itself is limited to one thread."""
     with one_thread(), ThreadPoolExecutor(thread_count()) as pool:
         return list(pool.map(work, *arguments))

@@ -1,1 +1,1 @@
-"""The networks, their weights and their packs, and the device that they run on."""
+"""The neural networks: their definitions, downloading and loading their weights, and choosing the device that they run on."""

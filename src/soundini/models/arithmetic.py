@@ -17,10 +17,10 @@ def check_sampling(device: torch.device) -> None:
     if device.type != "mps":
         return
     grid = torch.zeros(1, 2, 2, 2).to(device)
-    picture = grid.clone().requires_grad_()
+    image = grid.clone().requires_grad_()
     try:
         with torch.enable_grad():
-            warped = F.grid_sample(picture, grid, padding_mode="border", align_corners=False)
+            warped = F.grid_sample(image, grid, padding_mode="border", align_corners=False)
             F.interpolate(warped, (1, 1), mode="bilinear", antialias=True).sum().backward()
     except RuntimeError:
         raise ConfigError(
@@ -30,11 +30,11 @@ def check_sampling(device: torch.device) -> None:
 
 
 def pick_dtype(name: str, device: torch.device) -> torch.dtype | None:
-    """Return the denoiser's arithmetic; None is float32.
+    """Return the dtype in which the denoiser computes, or None for float32.
 
-    ``auto`` is float16 on GPUs that compute it rightly: it is fast, and eight times finer than bfloat16. At the noisiest
-    steps an error of the predicted noise is a hundred times larger in the clean frame. On CPUs it is bfloat16 where
-    :func:`multiplies_bfloat16`.
+    On GPUs with working float16, ``auto`` is float16, which is fast and eight times more precise than bfloat16. That matters at
+    the noisiest steps, where an error in the predicted noise is amplified a hundred times in the clean frame. On CPUs, ``auto``
+    is bfloat16 if the hardware supports it.
     """
     if name != "auto":
         return {"float16": torch.float16, "bfloat16": torch.bfloat16}.get(name)
@@ -47,7 +47,7 @@ def pick_dtype(name: str, device: torch.device) -> torch.dtype | None:
 def pick_memory_format(device: torch.device) -> torch.memory_format:
     """Choose the memory layout that a convolutional network runs fastest with.
 
-    It is channels last, except on CPUs without AVX-512: there oneDNN's float32 convolutions of plain tensors take about
+    It is channels last, except on CPUs without AVX-512: there oneDNN's float32 convolutions of contiguous tensors take about
     three quarters of the time, forward and backward.
     """
     plain = device.type == "cpu" and torch.backends.cpu.get_cpu_capability() in ("DEFAULT", "AVX2")

@@ -8,7 +8,7 @@ from soundini.errors import ConfigError
 
 
 def pick_device(name: str = "auto", setting: str = "compute.device") -> torch.device:
-    """Return the device of that name; ``auto`` is CUDA if it works, otherwise the CPU."""
+    """Return the named device; ``auto`` is CUDA if it works, otherwise the CPU. ``setting`` is named in the error message."""
     if name == "auto":
         return torch.device("cuda" if torch.cuda.is_available() and not cuda_fault() else "cpu")
     try:
@@ -25,13 +25,13 @@ def pick_device(name: str = "auto", setting: str = "compute.device") -> torch.de
 
 @cache
 def cuda_fault() -> str:
-    """Return torch's reason why it cannot compute on the GPU, or an empty text if it can.
+    """Return torch's error message if it cannot compute on the GPU, or an empty string if it can.
 
-    Each torch needs a recent enough driver, and lacks kernels for old GPUs. Only a trial shows the latter.
+    The driver may be too old, or torch may lack kernels for an old GPU. Only running an operation detects missing kernels.
     """
     try:
         torch.ones(1, device="cuda").add(1).item()
-    except torch.OutOfMemoryError:  # it works, and is busy
+    except torch.OutOfMemoryError:  # the GPU works, but is full
         return ""
     except (RuntimeError, AssertionError) as error:
         return str(error).splitlines()[0].split(". ")[0]
@@ -39,10 +39,10 @@ def cuda_fault() -> str:
 
 
 @torch.inference_mode(False)
-def round_matrices(network: torch.nn.Module) -> None:
-    """Store in bfloat16 the weights that autocast would convert at each call.
+def cast_matrices_to_bfloat16(network: torch.nn.Module) -> None:
+    """Cast the weight matrices to bfloat16 in place, so that autocast does not convert them at each call.
 
-    The other weights are copied too, so that a mapped file can leave memory.
+    The other weights are copied too, so that a memory-mapped weight file can be released.
     """
     for module in network.modules():
         for name, buffer in [*module.named_buffers(recurse=False)]:
@@ -54,9 +54,9 @@ def round_matrices(network: torch.nn.Module) -> None:
 
 
 def multiplies_bfloat16(device: torch.device) -> bool:
-    """Check whether a device has instructions for bfloat16; without them it is far slower than float32.
+    """Return whether a device has native bfloat16 instructions. Emulated bfloat16 is far slower than float32.
 
-    GPUs have them from Ampere on (not T4, V100 or RTX 20xx), CPUs with matrix units (AMX) or AVX-512's dot products.
+    GPUs have them since Ampere (not T4, V100 or RTX 20xx). CPUs need AMX or AVX-512 BF16.
     """
     if device.type == "cuda":
         with torch.cuda.device(device):

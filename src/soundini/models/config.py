@@ -1,6 +1,6 @@
 """Read ``pack.json``, and find the weights that come with soundini. This needs no torch.
 
-A *pack* is the set of networks for an edit. A user's pack is a folder, whose ``pack.json`` names it and can change presets.
+A *pack* is the set of networks for an edit. A user's pack is a folder, whose ``pack.json`` names it and can override presets.
 """
 
 from collections.abc import Mapping
@@ -14,16 +14,16 @@ from soundini.errors import ModelError
 
 PACK_FILE = "pack.json"
 EMBEDDED = "embedded"
-"""Name of the pack inside the package."""
+"""Name of the pack that ships with soundini."""
 SLIM_FILE = "slim/diffusion_pytorch_model.safetensors"
-"""Key under which recipes and jobs store the hash of the slim prior's weights."""
+"""Key under which recipes and jobs store the weight hash of the *slim prior*, the small diffusion model that soundini ships."""
 
 _DEBUG_SIZES = {"sampling.coarse": 0, "guidance.augment.views": 3, "region.size": 64}
 _DEBUG_PRESETS = {
     "fast": _DEBUG_SIZES | {"sampling.steps": 1},
     "quality": _DEBUG_SIZES | {"sampling.steps": 4},
 }
-"""Changes of the pack ``debug``, whose random prior gains nothing by more steps or pixels."""
+"""Preset overrides of the pack ``debug``. Its diffusion model has random weights, so more steps or pixels gain nothing."""
 
 
 def embedded_folder() -> Path:
@@ -31,7 +31,7 @@ def embedded_folder() -> Path:
 
 
 def slim_folder() -> Path:
-    """Return the folder of the prior of ``paper-small``."""
+    """Return the folder of the slim prior, which the pack ``paper-small`` uses."""
     return embedded_folder().with_name("slim")
 
 
@@ -41,7 +41,7 @@ def read_config(folder: Path) -> dict[str, Any]:
 
 
 def dropped_from_pack(models: str) -> tuple[str, ...]:
-    """Name the settings that a user's pack changes, and that no longer exist."""
+    """List the obsolete settings that a user's pack still overrides."""
     return _read_migrated(Path(models)).dropped if _is_users_pack(models) else ()
 
 
@@ -68,7 +68,7 @@ def _read_migrated(folder: Path) -> Migrated:
 
 
 def preset_changes(models: str | Path, preset: str) -> Mapping[str, Any]:
-    """Return a pack's changes to a preset, by dotted name."""
+    """Return a pack's overrides for a preset, by dotted setting name."""
     if str(models) == "debug":
         return _DEBUG_PRESETS.get(preset, {})
     if not _is_users_pack(models):

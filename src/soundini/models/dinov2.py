@@ -1,4 +1,4 @@
-"""Name the weights of DINOv2-small, the backbone of the large scene parser, as its published file does."""
+"""Map the weight names of DINOv2-small, the backbone of the large scene parser, to the names in its published checkpoint."""
 
 import re
 
@@ -7,5 +7,5 @@ PROJECTIONS = {"q": "attention.query", "k": "attention.key", "v": "attention.val
 
 
 def published_name(name: str) -> str:
-    """Return the name that a weight has in the published file, given that name or the one in transformers."""
+    """Convert a weight's name in transformers to its published name. A published name is returned unchanged."""
     return re.sub(r"\b([qkvo])_proj", lambda m: PROJECTIONS.get(m[1], "output.dense"), name)

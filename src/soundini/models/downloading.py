@@ -1,6 +1,6 @@
-"""Download one file of the registry from one address, report the progress, and check the file against its published hash.
+"""Download one weight file of ``registry.yaml`` from one URL, report the progress, and verify the published hash.
 
-The client of the Hugging Face Hub does the transfer, also from other hosts. It runs in a thread, so that it can be cancelled.
+The Hugging Face Hub client does the transfer, even for other hosts. It runs in a thread, so that it can be cancelled.
 """
 
 import os
@@ -19,29 +19,29 @@ from soundini.base.files import delete_own, file_hash, rename_over
 from soundini.errors import SoundiniError, message_of
 from soundini.models.store import Entry, Source, downloads_folder, mismatch
 
-_ON_HUB = re.compile(r"https://huggingface\.co/(spaces/)?([^/]+/[^/]+)/resolve/([^/]+)/(.+)")
+_HUB_URL = re.compile(r"https://huggingface\.co/(spaces/)?([^/]+/[^/]+)/resolve/([^/]+)/(.+)")
 _UNFINISHED = ".unfinished"
-"""Folder of running downloads, within that of the finished ones."""
+"""Subfolder of the downloads folder that holds downloads in progress."""
 _PROGRESS_SECONDS = 0.2
 _PAUSES = (1, 2, 4)
-"""Seconds before each new request after a server's error. The Hub's client itself retries only the request for a file's size."""
+"""Seconds to wait before each retry after a server error. The Hub's client itself retries only the request for a file's size."""
 
 
 class AddressError(SoundiniError):
-    """An address does not provide the file."""
+    """A URL does not provide the expected file."""
 
 
 class UnreachableError(AddressError):
-    """A host does not answer, although it was asked several times."""
+    """A host does not respond, even after retries."""
 
 
 class _StoppedError(Exception):
-    """Ends the thread of a download that nobody waits for."""
+    """Raised in the download thread to end it after the download was cancelled."""
 
 
 @dataclass(frozen=True)
 class Arrived:
-    """A download has ``have`` of ``total`` bytes. The total is an estimate if none is published."""
+    """Progress event: ``have`` of ``total`` bytes are downloaded. The total is an estimate if the size is not published."""
 
     file: str
     have: int
@@ -50,29 +50,29 @@ class Arrived:
 
 @dataclass(frozen=True)
 class AddressFailed:
-    """A download failed, so the next address is tried, or it waits for another process."""
+    """Event: a URL failed, so the next one is tried. It also reports that the download is waiting for another process."""
 
     entry: Entry
     url: str
     reason: str
 
 
-def arrived_bytes() -> int:
-    """Return how far the running download has come, also that of another process."""
-    with suppress(FileNotFoundError):  # it has just ended
+def downloaded_bytes() -> int:
+    """Return the bytes received so far by the running download, which may belong to another process."""
+    with suppress(FileNotFoundError):  # the download has just ended
         files = (downloads_folder() / _UNFINISHED).rglob("*")
         return max((file.stat().st_size for file in files if file.is_file()), default=0)
     return 0
 
 
 def download(entry: Entry, source: Source, url: str) -> Generator[Arrived, None, Path]:
-    """Download a file from one address into the folder of downloads, whose lock the caller holds. Stop iterating to cancel.
+    """Download a file from one URL into the downloads folder, which the caller must have locked. Stop iterating to cancel.
 
     Raises:
-        AddressError: the address does not provide the file.
+        AddressError: the URL does not provide the expected file.
     """
     unfinished, path = downloads_folder() / _UNFINISHED, downloads_folder() / source.file
-    delete_own(unfinished, ".+")  # of a process that was killed
+    delete_own(unfinished, ".+")  # left by a killed process
     unfinished.mkdir(exist_ok=True)
     folder, stop, result = Path(mkdtemp(dir=unfinished)), Event(), Future[Path]()
 
@@ -85,16 +85,16 @@ def download(entry: Entry, source: Source, url: str) -> Generator[Arrived, None,
     Thread(target=work, name="download", daemon=True).start()  # Ctrl-C must not wait for it
     try:
         while not result.done():
-            if (have := arrived_bytes()) > (source.bytes or have):
+            if (received := downloaded_bytes()) > (source.bytes or received):
                 raise AddressError("it has more than {size:,} bytes", size=source.bytes)
-            yield Arrived(source.file, have, entry.expected_bytes_of(source))
+            yield Arrived(source.file, received, entry.expected_bytes_of(source))
             wait([result], _PROGRESS_SECONDS)
         fetched, least_bytes = result.result(), entry.least_bytes(source)
-        with fetched.open("rb") as file:  # such as a login, or the notice of a quota
+        with fetched.open("rb") as file:  # hosts may send a login page or a quota notice
             if file.read(64).lstrip().lower().startswith((b"<!doctype html", b"<html")):
                 raise AddressError("it answers with a web page, not the file")
-        if wrong := mismatch(fetched, source, least_bytes):
-            raise AddressError("{why}", why=wrong)
+        if difference := mismatch(fetched, source, least_bytes):
+            raise AddressError("{why}", why=difference)
         if path.exists() and mismatch(path, source, least_bytes):  # somebody put another file there
             rename_over(path, path.with_name(f"{path.name}.{file_hash(path)[:12]}.other"))
         rename_over(fetched, path)
@@ -106,7 +106,7 @@ def download(entry: Entry, source: Source, url: str) -> Generator[Arrived, None,
 
 
 def _fetch_with_retries(url: str, folder: Path, stop: Event) -> Path:
-    """Ask again after a server's error, and without the user's token if that is refused. All our files are public."""
+    """Fetch a URL, and retry after server errors. If the user's token is rejected, retry without it: all our files are public."""
     from httpx2 import ConnectError, ConnectTimeout
     from huggingface_hub.errors import LocalEntryNotFoundError
 
@@ -115,7 +115,7 @@ def _fetch_with_retries(url: str, folder: Path, stop: Event) -> Path:
         try:
             return _fetch(url, folder, stop, token)
         except Exception as error:
-            # The client gives the error of a request itself, or as the cause of "not in the cache".
+            # The client raises a request's error either directly, or as the cause of a "not in the cache" error.
             cause = error.__cause__ if isinstance(error, LocalEntryNotFoundError) else None
             cause = cause or error
             status = getattr(getattr(cause, "response", None), "status_code", 0)
@@ -127,7 +127,7 @@ def _fetch_with_retries(url: str, folder: Path, stop: Event) -> Path:
                 raise AddressError("HTTP {status}", status=status) from None
             elif isinstance(cause, ConnectError | ConnectTimeout):
                 raise UnreachableError("nobody answers ({why})", why=message_of(cause)) from None
-            elif isinstance(error, OSError) and error.errno:  # of the disk
+            elif isinstance(error, OSError) and error.errno:  # a disk error
                 raise
             else:
                 raise AddressError("{why}", why=message_of(cause)) from None
@@ -149,7 +149,7 @@ def _fetch(url: str, folder: Path, stop: Event, token: bool | None) -> Path:
             if stop.is_set():
                 raise _StoppedError
 
-    if found := _ON_HUB.fullmatch(url):
+    if found := _HUB_URL.fullmatch(url):
         space, repository, revision, name = found.groups()
         path = hf_hub_download(
             repository,

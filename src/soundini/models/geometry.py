@@ -10,8 +10,8 @@ from torch import Tensor
 from soundini.base.boxes import Box
 from soundini.method.filters import blurred, resized
 
-_MIN_MASK_SHARE = 0.05
-"""Share of a mask's maximum below which a pixel is not sampled."""
+_MASK_THRESHOLD = 0.05
+"""Threshold of :func:`binary`, as a fraction of the mask's maximum."""
 
 
 def to_model(
@@ -69,21 +69,21 @@ def mask_to_model(
 
 
 def binary(masks: torch.Tensor) -> torch.Tensor:
-    """Return 1 where masks ``[T, 1, H, W]`` are sampled, whatever their weight, and 0 in the faint tail of a soft edge.
+    """Binarise masks ``[T, 1, H, W]`` for diffusion sampling: 0 outside and in the faint tail of a soft edge, and 1 elsewhere.
 
-    Sampling puts the source back at every step, so a weight below 1 would compound.
+    Sampling blends the source back in at every step, so a mask value below 1 would compound.
     """
-    return (masks > _MIN_MASK_SHARE * masks.amax((2, 3), keepdim=True)).to(masks.dtype)
+    return (masks > _MASK_THRESHOLD * masks.amax((2, 3), keepdim=True)).to(masks.dtype)
 
 
 def pooled(images: torch.Tensor, size: int | tuple[int, int]) -> torch.Tensor:
-    """Average ``[T, C, H, W]`` down to a size. Apple's GPU fails on sizes that do not divide, so it leaves this to the CPU."""
+    """Average-pool ``[T, C, H, W]`` to a size. Apple's GPU fails on sizes that do not divide evenly, so use the CPU there."""
     poolable = images if images.is_cuda or images.is_meta else images.cpu()
     return F.adaptive_avg_pool2d(poolable, size).to(images.device)
 
 
 def _crop(frame: np.ndarray, box: Box, *, edge: bool = True) -> np.ndarray:
-    """Crop ``[H, W, ...]`` to a box, padded with its edge or with 0."""
+    """Crop ``[H, W, ...]`` to a box. Outside the frame, repeat the edge pixels if ``edge`` is true, or else pad with 0."""
     rows, columns = frame.shape[:2]
     if box.y >= 0 and box.x >= 0 and box.bottom <= rows and box.right <= columns:
         return np.ascontiguousarray(frame[box.y : box.bottom, box.x : box.right])
@@ -102,12 +102,12 @@ def ramp(x: Tensor, low: float, high: float) -> Tensor:
 
 
 def soften(images: Tensor, width: float) -> Tensor:
-    """Blur by a Gaussian whose deviation is a fraction of the longer side."""
+    """Apply a Gaussian blur whose sigma is ``width`` times the longer side."""
     return blurred(images, width * max(images.shape[-2:]))
 
 
 def extrapolate(images: Tensor, mask: Tensor) -> Tensor:
-    """Continue the values inside a mask over its outside, by blurring them."""
+    """Extrapolate the values inside a mask to the pixels outside it, by a normalised blur."""
     solid = mask.square().square()
-    around = soften(torch.cat([images * solid, solid], 1), 0.05)
-    return torch.lerp(around[:, :-1] / around[:, -1:].clamp_min(1e-12), images, solid)
+    spread = soften(torch.cat([images * solid, solid], 1), 0.05)
+    return torch.lerp(spread[:, :-1] / spread[:, -1:].clamp_min(1e-12), images, solid)

@@ -1,7 +1,7 @@
-"""Find, check and download the models that a user names as a prior or a listener, in a folder or on the Hugging Face Hub.
+"""Find, check and download the third-party models that a user chooses, given a local folder or a Hugging Face Hub name.
 
-A *prior* is a diffusion model, and a *listener* (CLAP) classifies sounds. Unlike the checkpoints of ``registry.yaml``, they are
-not converted, and stay in the Hub's cache. Only :func:`plan_downloads` and :class:`HubDownload` go online.
+Such a model is a *prior* (diffusion model) or a *listener* (the sound classifier CLAP). Unlike the checkpoints of
+``registry.yaml``, it stays unconverted in the Hub's cache. Only :func:`plan_downloads` and :class:`HubDownload` go online.
 """
 
 import os
@@ -36,8 +36,8 @@ _NAME = re.compile(r"(\w[\w.-]*/\w[\w.-]*)(?:@([\w./-]+))?", re.ASCII)
 _PINNED = re.compile(r"\w[\w.-]*/\w[\w.-]*@[0-9a-f]{40}", re.ASCII)
 _WEIGHTS = re.compile(r"(diffusion_pytorch_)?model(\.fp16)?(?:-\d+-of-(\d+))?\.safetensors")
 _LICENCE = re.compile(r"licen[cs]e[\w.-]*", re.IGNORECASE | re.ASCII)
-_CONVERTER = "SFconvertbot"
-"""The Hub's own account that offers safetensors of a model in a pull request. transformers takes them from there too."""
+_CONVERT_BOT = "SFconvertbot"
+"""The Hub's bot that opens pull requests with a model's weights converted to safetensors. transformers uses them too."""
 
 
 class NotDownloadedError(ModelError):
@@ -45,17 +45,17 @@ class NotDownloadedError(ModelError):
 
 
 def is_hub_name(name: str) -> bool:
-    """Return whether a name has the form ``owner/model`` or ``owner/model@revision``, and is no folder."""
-    return bool(_NAME.fullmatch(name)) and not os.path.isdir(name)  # noqa: PTH112 -- of any name
+    """Return whether a name has the form ``owner/model`` or ``owner/model@revision``, and is not a local folder."""
+    return bool(_NAME.fullmatch(name)) and not os.path.isdir(name)  # noqa: PTH112 -- never raises
 
 
 def is_pinned(name: str) -> bool:
-    """Return whether a result of :func:`pinned` is of the Hub, and so not a path."""
+    """Return whether a result of :func:`pinned` is a Hub commit rather than a local path."""
     return bool(_PINNED.fullmatch(name))
 
 
 def pinned(name: str, architectures: Collection[str]) -> str:
-    """Name a model so that it stays the same one: by its commit, or by its absolute path. An empty name stays empty."""
+    """Return a reproducible reference to a model: ``owner/model@commit``, or an absolute path. An empty name stays empty."""
     if not name:
         return name
     folder = find_model(name, architectures)
@@ -66,7 +66,7 @@ def find_model(name: str, architectures: Collection[str]) -> Path:
     """Return the folder of a model that is on this machine.
 
     Raises:
-        ModelError: it is missing, incomplete, or of another architecture.
+        ModelError: the model is missing or incomplete, or its architecture is not in ``architectures``.
     """
     _check_installed()
     if is_hub_name(name):
@@ -87,7 +87,7 @@ def find_model(name: str, architectures: Collection[str]) -> Path:
 
 
 def architecture_of(folder: Path) -> str:
-    """Return the class of a pipeline or a network, or the type of a model of transformers."""
+    """Return the class name of a diffusers pipeline or network, or the ``model_type`` of a transformers model."""
     files = [folder / name for name in _CONFIG_FILES if (folder / name).is_file()]
     config = read_settings(files[0]) if files else {}
     return str(config.get("_class_name") or config.get("model_type") or "unknown")
@@ -103,7 +103,7 @@ def read_settings(file: Path) -> dict[str, Any]:
 
 
 def parts_of(folder: Path) -> list[str]:
-    """List the parts that a pipeline names and that soundini uses."""
+    """List the components in a pipeline's ``model_index.json`` that soundini uses."""
     index = read_settings(folder / INDEX) if (folder / INDEX).is_file() else {}
     return [part for part in _PARTS if isinstance(index.get(part), list) and all(index[part])]
 
@@ -117,12 +117,12 @@ def weights_in(folder: Path) -> list[Path]:
 
 
 def variant_in(folder: Path) -> str | None:
-    """Name the variant of :func:`weights_in`, as ``from_pretrained`` takes it."""
+    """Return the ``variant`` argument with which ``from_pretrained`` loads the files of :func:`weights_in`."""
     return "fp16" if any(".fp16" in path.name for path in weights_in(folder)) else None
 
 
 def _choose_weights(names: Iterable[str]) -> list[str]:
-    """Choose a complete set of safetensors among the files of a folder: that in half precision, if there is one."""
+    """Choose a complete set of safetensors shards from a folder's file names, preferring half precision."""
     sets: dict[tuple[bool, int], list[str]] = {}
     for match in filter(None, map(_WEIGHTS.fullmatch, sorted(names))):
         sets.setdefault((not match[2], int(match[3] or 1)), []).append(match[0])
@@ -141,14 +141,14 @@ def _missing_parts(folder: Path) -> list[str]:
 
 
 def _cached_snapshot(name: str) -> Path:
-    """Return the complete snapshot of a revision. Without a revision, that of ``main`` or else the newest."""
+    """Return a model's complete snapshot in the Hub's cache. If no revision is named, try ``main`` and then the newest."""
     from huggingface_hub import constants, try_to_load_from_cache
     from huggingface_hub.file_download import repo_folder_name
 
     model, _, revision = name.partition("@")
     found = (try_to_load_from_cache(model, x, revision=revision or None) for x in _CONFIG_FILES)
-    described = zip(found, _CONFIG_FILES, strict=True)
-    snapshots = [Path(x).parents[file.count("/")] for x, file in described if isinstance(x, str)]
+    configs = zip(found, _CONFIG_FILES, strict=True)
+    snapshots = [Path(x).parents[file.count("/")] for x, file in configs if isinstance(x, str)]
     if not revision:  # safetensors may have come from a pull request
         folder = Path(constants.HF_HUB_CACHE, repo_folder_name(repo_id=model, repo_type="model"))
         snapshots += sorted(folder.glob("snapshots/*/"), key=os.path.getmtime, reverse=True)
@@ -181,10 +181,10 @@ def _check_architecture(name: str, found: str, architectures: Collection[str]) -
 
 @dataclass(frozen=True)
 class HubDownload:
-    """The files of a model that soundini needs, and that are not here yet.
+    """The required files of a model that are not yet in the local cache.
 
     Args:
-        size: of all files, in bytes.
+        size: total size of ``files`` in bytes.
     """
 
     model: str
@@ -196,7 +196,7 @@ class HubDownload:
     def run(self) -> None:
         """Download the files into the Hub's cache, which other programs share.
 
-        The weights come last, because a model counts as complete once it has them.
+        The weights come last, because a model is considered complete once it has them.
         """
         from huggingface_hub import snapshot_download
 
@@ -207,12 +207,12 @@ class HubDownload:
 
 
 def plan_downloads(name: str, architectures: Collection[str] = ARCHITECTURES) -> list[HubDownload]:
-    """Ask the Hub what a model still needs here, with the tiny decoder for Stable Diffusion. No weights are downloaded.
+    """List the model's files that are not yet in the local cache, including the tiny decoder for Stable Diffusion.
 
-    A model that seems complete keeps its commit, and needs nothing if the Hub cannot be asked.
+    No weights are downloaded. A model that is already usable stays at its cached commit, and needs nothing if the Hub is offline.
 
     Raises:
-        ModelError: it is gated, missing, of another architecture or without safetensors, or the Hub cannot be reached.
+        ModelError: the model is gated, missing, unsupported or without safetensors, or the Hub cannot be reached.
     """
     try:
         architecture, download = architecture_of(find_model(name, architectures)), None
@@ -226,7 +226,7 @@ def plan_downloads(name: str, architectures: Collection[str] = ARCHITECTURES) ->
 
 
 def lacks_tiny_decoder(prior: str) -> bool:
-    """Return whether a prior that is here would use the tiny decoder, if that were here too."""
+    """Return whether a downloaded prior could use the tiny decoder, but the decoder is not downloaded."""
     with suppress(NotDownloadedError):
         return not find_model(TINY_DECODER, DECODERS)
     return architecture_of(find_model(prior, PRIORS)) in STABLE_DIFFUSION
@@ -236,21 +236,21 @@ def _plan(name: str, architectures: Collection[str]) -> tuple[str, HubDownload]:
     """Return the architecture and the missing files of the first revision that has safetensors."""
     from huggingface_hub import get_repo_discussions, hf_hub_download, model_info
 
-    model, _, asked = name.partition("@")
+    model, _, requested = name.partition("@")
 
     def revisions() -> Iterator[str]:
-        yield asked or "main"
-        if not asked:
-            offers = get_repo_discussions(model, author=_CONVERTER, discussion_type="pull_request")
-            yield from (offer.git_reference for offer in offers if offer.git_reference)
+        yield requested or "main"
+        if not requested:
+            prs = get_repo_discussions(model, author=_CONVERT_BOT, discussion_type="pull_request")
+            yield from (pr.git_reference for pr in prs if pr.git_reference)
 
     for revision in revisions():
         info = model_info(model, revision=revision, files_metadata=True)
         sizes = {file.rfilename: file.size or 0 for file in info.siblings or ()}
-        if not (described := next((file for file in _CONFIG_FILES if file in sizes), "")):
+        if not (config_file := next((file for file in _CONFIG_FILES if file in sizes), "")):
             _check_architecture(name, "unknown", architectures)
-        path = Path(hf_hub_download(model, described, revision=revision))
-        folder = path.parents[described.count("/")]
+        path = Path(hf_hub_download(model, config_file, revision=revision))
+        folder = path.parents[config_file.count("/")]
         _check_architecture(name, architecture := architecture_of(folder), architectures)
         if needed := _needed_files(sizes, folder):
             files = tuple(file for file in needed if not (folder / file).is_file())
@@ -267,12 +267,12 @@ def _plan(name: str, architectures: Collection[str]) -> tuple[str, HubDownload]:
 
 
 def _needed_files(listed: Iterable[str], folder: Path) -> tuple[str, ...]:
-    """Choose a model's settings and weights, preferring downloaded ones. Return nothing if a network has no safetensors."""
+    """Choose the configuration and weight files, preferring cached weights. Return () if a network has no safetensors."""
     paths = [PurePosixPath(name) for name in listed]
     needed = []
     for part in (".", *(parts_of(folder) or _PARTS)):
         names = [path.name for path in paths if str(path.parent) == part]
-        if part == "." and PurePosixPath("unet/config.json") in paths:  # any other is a stray copy
+        if part == "." and PurePosixPath("unet/config.json") in paths:  # ignore top-level weights
             names = [name for name in names if name not in ("config.json", *_choose_weights(names))]
         if "config.json" in names and not _choose_weights(names):
             return ()
@@ -284,7 +284,7 @@ def _needed_files(listed: Iterable[str], folder: Path) -> tuple[str, ...]:
 
 @contextmanager
 def _hub_errors(name: str) -> Iterator[None]:
-    """Turn the errors of the Hub's client into one line about a model."""
+    """Convert the exceptions of the Hub's client into a one-line ``ModelError``."""
     from huggingface_hub import errors
 
     try:
@@ -302,7 +302,7 @@ def _hub_errors(name: str) -> Iterator[None]:
             "run: hf auth login",
             name=name,
         ) from None
-    except Exception as error:  # of the client, of its library for HTTP, or of the disk
+    except Exception as error:  # from the client, its HTTP library or the disk
         raise ModelError(
             "cannot get {name} from huggingface.co ({why}); try again, or name a folder that holds it",
             name=name,

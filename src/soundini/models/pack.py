@@ -1,7 +1,7 @@
-"""A *pack* is the set of networks for an edit, which the option ``models`` names. This file describes one by its files alone.
+"""Describe a *pack*, the set of networks that the option ``models`` selects for an edit, without loading the networks.
 
-That is enough for effects that are drawn, and needs no torch. ``packs/`` adds the loaded networks. A pack's *listener* is the
-classifier that names its sounds, by default our own (the *ear*).
+This is enough for procedural effects, and needs no torch. ``packs/`` adds the loaded networks. A pack's *listener* is its sound
+classifier, by default the one that ships with soundini (the *ear*).
 """
 
 from collections.abc import Iterator
@@ -24,22 +24,22 @@ if TYPE_CHECKING:
 
 WEIGHT_SUFFIXES = (".safetensors",)
 JOINT = "joint"
-"""Subfolder of a pack with its joint space."""
+"""Subfolder of a pack with its *joint space*: encoders that map sounds and images to comparable embeddings."""
 VQGAN_FOLDER = "vqgan"
 """Subfolder of a pack with its VQGAN, which only a baseline uses."""
 DEBUG_CLASSES = ("one", "two")
-"""The kinds of sound of the pack ``debug``."""
+"""The sound classes of the pack ``debug``."""
 
 
 @dataclass(frozen=True)
 class Pack:
-    """A pack of which no network is loaded. It classifies sounds with the ear.
+    """A pack whose networks are not loaded. It classifies sounds with the ear.
 
     Args:
         folder: None for a pack made in memory or from several folders.
         hashed: cache of :meth:`hash_of`, by path.
-        own_listener: what hears in place of the pack's usual listener, or None.
-        is_described: whether a text can replace the sound, and the edit chooses its region by itself.
+        own_listener: a sound classifier that overrides the pack's default, or None.
+        is_described: whether a text description can replace the sound, and the region to edit is chosen automatically.
     """
 
     name: str
@@ -52,12 +52,12 @@ class Pack:
 
     @property
     def models(self) -> str:
-        """What a request calls this pack."""
+        """The value of the option ``models`` that selects this pack."""
         return EMBEDDED if self.folder == embedded_folder() else str(self.folder or self.name)
 
     @property
     def listener(self) -> Listener | None:
-        """What tells the kinds of sound apart, or None if the pack has no words for them."""
+        """The sound classifier, or None if the pack cannot classify sounds."""
         return self.own_listener or embedded_ear()
 
     @property
@@ -70,11 +70,11 @@ class Pack:
 
     @property
     def reads_texts(self) -> bool:
-        """Whether the pack has a space for texts of its own."""
+        """Whether the pack has its own text encoder."""
         return False
 
     def with_sound_encoder(self, name: str) -> Self:
-        """Return the pack with one of our two sound encoders, if it has the other. Both share all large networks."""
+        """Return the pack switched to the named one of our two sound encoders, if it uses the other. CLIP is shared."""
         return self
 
     def weight_files(self) -> dict[str, Path]:
@@ -90,7 +90,7 @@ class Pack:
         return {n: p for n, p in weights.items() if Path(n).parts[0] != VQGAN_FOLDER}
 
     def substitutes(self) -> Iterator[Message]:
-        """Name each network of the paper that a large pack lacks, and what runs in its place."""
+        """Yield a warning for each of the paper's networks that a full-size pack lacks, naming the fallback that is used."""
         files = self.weight_files() if self.name in UNETS else {}
         replaced = {
             ("sound encoder", "our classifier's phrases"): OWN_SOUND_ENCODER in files,
@@ -111,7 +111,7 @@ class Pack:
                 )
 
     def is_shipped(self, name: str) -> bool:
-        """Return whether a weight file comes with soundini. Other releases may have another one."""
+        """Return whether a weight file comes with soundini. Such a file may differ between releases."""
         return self.folder == embedded_folder()
 
     def weight_hashes(self) -> dict[str, str]:
@@ -119,7 +119,7 @@ class Pack:
         return {name: self.hash_of(path) for name, path in self.weight_files().items()}
 
     def hash_of(self, path: Path) -> str:
-        """Return the SHA-256 of a weight file, which is read only once."""
+        """Return the SHA-256 of a weight file. The result is cached."""
         if path not in self.hashed:
             self.hashed[path] = weights_hash(path)
         return self.hashed[path]
@@ -127,7 +127,7 @@ class Pack:
 
 @dataclass(frozen=True)
 class ReadyPack(Pack):
-    """The pack of the ready materials. The only texts that it reads are their names."""
+    """The pack of pre-generated material textures, such as gold or ice. Their names are the only text that it understands."""
 
     name: str = READY_PACK
     folder: Path | None = None
@@ -139,7 +139,7 @@ class ReadyPack(Pack):
 
     @property
     def device(self) -> torch.device:
-        """The CPU, as other packs name it. Only this needs torch."""
+        """The CPU, for compatibility with loaded packs. Only this property needs torch."""
         import torch
 
         return torch.device("cpu")
@@ -168,7 +168,7 @@ def find_pack(name: str | Path) -> Path:
 
 
 def sound_classes(name: str | Path) -> tuple[str, ...]:
-    """List the kinds of sound that a pack tells apart. Packs without a joint space of their own have none."""
+    """List the sound classes of a pack's joint space. Packs without a joint space of their own have none."""
     if str(name) == "debug":
         return DEBUG_CLASSES
     if str(name) in PACKS or not (joint := find_pack(name) / JOINT).is_dir():

@@ -1,6 +1,6 @@
 """Perceptual distances for the paper's background loss: LPIPS v0.1, and a substitute that needs no download.
 
-The substitute uses EfficientNet-Lite0, whose weights come with a Python package. The laboratory builds on that network too.
+The substitute uses EfficientNet-Lite0, whose weights come with a Python package. ``soundini_lab`` uses that network too.
 """
 
 from collections import OrderedDict
@@ -162,8 +162,8 @@ class TapDistance(nn.Module):
                 f"target of {len(target)} images {target.size}, images {tuple(a.shape)}"
             )
         total = torch.zeros(a.shape[0], device=a.device)
-        for index, (tap, fixed) in enumerate(zip(self._unit_taps(a), target.taps, strict=True)):
-            difference = (tap - fixed).square()
+        for index, (tap, reference) in enumerate(zip(self._unit_taps(a), target.taps, strict=True)):
+            difference = (tap - reference).square()
             if self._weighted:
                 difference = difference * self.get_buffer(f"lin{index}")
             total = total + self._scales[index] * _weighted_mean(
@@ -219,9 +219,9 @@ class LPIPS(TapDistance):
     name = "lpips-vgg16"
 
     def __init__(self, trunk: Mapping[str, Tensor], lins: Mapping[str, Tensor]) -> None:
-        channel_weights = list(_loaded(lpips_lins, lins).state_dict().values())
+        channel_weights = list(_build_frozen(lpips_lins, lins).state_dict().values())
         super().__init__(channel_weights, scales=(1.0,) * len(_TAPS))
-        features = _loaded(lpips_trunk, trunk).get_submodule("features")
+        features = _build_frozen(lpips_trunk, trunk).get_submodule("features")
         self.trunk = nn.Sequential(*list(features.children())[: _TAPS[-1] + 1])
         self.register_buffer("shift", torch.tensor(_SHIFT).view(1, 3, 1, 1))
         self.register_buffer("scale", torch.tensor(_SCALE).view(1, 3, 1, 1))
@@ -257,7 +257,7 @@ def lpips_lins() -> nn.Module:
     )
 
 
-def _loaded(build: Callable[[], nn.Module], state: Mapping[str, Tensor]) -> nn.Module:
+def _build_frozen(build: Callable[[], nn.Module], state: Mapping[str, Tensor]) -> nn.Module:
     """Build a frozen part of LPIPS. Extra weights are ignored."""
     with without_weights():
         network = build()
@@ -335,7 +335,7 @@ def load_perceptual(name: str = "auto", folder: Path | None = None) -> Perceptua
     Args:
         name: ``"lpips"``, ``"imagenet"``, ``"none"``, or ``"auto"`` for LPIPS if the folder has its weights, otherwise
             ``"imagenet"``.
-        folder: folder with the LPIPS weights. Trunk and lins are in one file or in two, converted or as published.
+        folder: folder with the LPIPS weights. VGG16 and the channel weights may be one file or two, converted or as published.
     """
     if name not in _NAMES:
         raise ConfigError(

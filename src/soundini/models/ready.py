@@ -1,6 +1,6 @@
-"""The *ready materials*, such as gold or ice, which an edit can paint on a surface without sampling.
+"""The *ready materials*, such as gold or ice, which an edit can paint on a surface without running a diffusion model.
 
-Their textures were sampled in advance, and lie in ``materials/`` with a table that describes them. This needs no torch.
+Their textures were generated in advance, and are stored in ``materials/`` with a table of properties. This needs no torch.
 """
 
 from collections.abc import Mapping
@@ -19,7 +19,7 @@ TABLE = FOLDER / "materials.csv"
 
 @dataclass(frozen=True)
 class ReadyMaterial:
-    """A row of :data:`TABLE`, which describes the fields."""
+    """A row of :data:`TABLE`. The comments at the top of that file describe the fields."""
 
     name: str
     other_names: tuple[str, ...]
@@ -48,14 +48,14 @@ def ready_materials() -> Mapping[str, ReadyMaterial]:
 
 
 def find_ready(words: str) -> ReadyMaterial | None:
-    """Return the material that some words name, whatever their case and spacing."""
+    """Look up a material by any of its names, ignoring case and spacing. Return None if there is no match."""
     name = " ".join(words.lower().split())
     found = (m for m in ready_materials().values() if name in (m.name, *m.other_names))
     return next(found, None)
 
 
 def ready_material(words: str) -> ReadyMaterial:
-    """Return the material of that name, or raise an error that suggests one."""
+    """Look up a material by name, or raise an error that suggests the closest name."""
     if (found := find_ready(words)) is None:
         raise ConfigError(
             "there is no ready material {name!r}; the nearest is {nearest}",

@@ -1,7 +1,7 @@
 """Run SAM 2.1 (Ravi et al., arXiv 2408.00714), as ``transformers`` implements it, on one image at a time.
 
-``scene/objects`` follows objects with it. The library's video predictor keeps every frame and its results. Here the caller holds
-the few *memories* that it wants, which are the encodings of an object in earlier frames.
+``scene/objects`` tracks objects with it. The library's video predictor keeps every frame and its results. Here the caller keeps
+only the few *memories* that it needs, which are the encodings of an object in earlier frames.
 """
 
 import hashlib
@@ -21,30 +21,30 @@ from safetensors import SafetensorError
 from safetensors.torch import load_file
 from transformers.initialization import no_init_weights
 
-# Not from the package itself, for which the type checker reads all of its models.
+# Importing from the top-level package would make the type checker read all of its models.
 from transformers.models.sam2_video.configuration_sam2_video import Sam2VideoConfig
 from transformers.models.sam2_video.modeling_sam2_video import Sam2VideoModel, get_1d_sine_pe
 
 from soundini.base.installed import fitting_library
 from soundini.base.resize import shrink
 from soundini.errors import ModelError
-from soundini.models.compute import multiplies_bfloat16, pick_device, round_matrices
+from soundini.models.compute import cast_matrices_to_bfloat16, multiplies_bfloat16, pick_device
 
 SIDE = 448
-"""Pixels of the network's square input. It was trained with 1024; at this size its windows of attention need no padding."""
+"""Side of the network's square input in pixels. SAM was trained at 1024, but at 448 its attention windows need no padding."""
 
 Point = tuple[float, float, int]
-"""Fractions of the image's sides, and a label: 0 takes away, 1 adds, 2 and 3 are the corners of a box."""
+"""A prompt: x and y as fractions of the image size, and a label (0 background, 1 foreground, 2 and 3 the corners of a box)."""
 
 _CACHED_ENCODINGS = 8
-"""Encodings that stay in memory, at 3 MB each. The figures and the ground of a shot begin in the same frame."""
+"""Number of cached image encodings, at 3 MB each. The tracks of a shot's objects and ground all start from the same frame."""
 _MEAN = np.array([0.485, 0.456, 0.406], np.float32)
 _DEVIATION = np.array([0.229, 0.224, 0.225], np.float32)
 
 
 @dataclass(frozen=True)
 class Encoded:
-    """An image as the network sees it: maps at strides 4, 8 and 16, and the positions of the last."""
+    """An encoded image: feature maps at strides 4, 8 and 16, and the positional encoding of the coarsest map."""
 
     maps: list[torch.Tensor]
     positions: torch.Tensor
@@ -61,12 +61,12 @@ class Proposal:
     logits: np.ndarray
     """Logits, at a quarter of the input's size."""
     quality: float
-    """The overlap with the true mask that the network expects, or 0 if it does not see the object."""
+    """The predicted IoU with the true mask, or 0 if the network finds that the object is absent."""
     token: torch.Tensor
 
 
 def empty_model(attention: str | None = None) -> Sam2VideoModel:
-    """Build the tiny model, which is the library's default, for our size of input."""
+    """Build the tiny model, which is the library's default, for inputs of ``SIDE`` pixels."""
     config = Sam2VideoConfig()
     config._attn_implementation = attention
     return _model_for(config, SIDE)
@@ -107,15 +107,15 @@ class Sam:
                 "{file} is damaged; delete it, and run: soundini weights fetch objects",
                 file=weights,
             ) from None
-        chosen = pick_device(device)
-        is_rounded = chosen.type == "cpu" and _prefers_bfloat16(chosen)
+        target = pick_device(device)
+        use_bf16 = target.type == "cpu" and _prefers_bfloat16(target)
         with fitting_library(), no_init_weights():
-            # In bfloat16, torch's fused attention for CPUs takes twice as long as plain products.
-            model = empty_model("eager" if is_rounded else None)
+            # In bfloat16, torch's fused attention for CPUs takes twice as long as eager attention.
+            model = empty_model("eager" if use_bf16 else None)
         with fitting_library(RuntimeError):  # layers have other names or shapes
             model.load_state_dict(tensors, assign=True)
-        if is_rounded:
-            round_matrices(model)
+        if use_bf16:
+            cast_matrices_to_bfloat16(model)
         return cls(model, device)
 
     def encode(self, image: np.ndarray, side: int = SIDE) -> Encoded:
@@ -141,16 +141,16 @@ class Sam:
     def propose(
         self, encoded: Encoded, points: Sequence[Point] = (), memories: Sequence[np.ndarray] = ()
     ) -> list[Proposal]:
-        """Propose masks: three for one point or none, which are ambiguous, and otherwise one.
+        """Propose one mask, or three if the prompt is ambiguous because it has fewer than two points.
 
         Args:
-            memories: the memory of a frame with prompts, and then those of other frames, the nearest first.
+            memories: the memory of a prompted frame, followed by the memories of other frames, the nearest in time first.
         """
         model = self._model(encoded.side)
-        given = self._tensor(np.array(points or [(0, 0, -1)], np.float32))[None, None]
+        prompt = self._tensor(np.array(points or [(0, 0, -1)], np.float32))[None, None]
         with self._running():
             sparse, dense = model.prompt_encoder(
-                given[..., :2] * encoded.side, given[..., 2].int(), None, None
+                prompt[..., :2] * encoded.side, prompt[..., 2].int(), None, None
             )
             masks, qualities, tokens, presence = model.mask_decoder(
                 image_embeddings=self._attend_to_memories(encoded, memories),
@@ -160,16 +160,16 @@ class Sam:
                 multimask_output=len(points) < 2,
                 high_resolution_features=encoded.maps[:2],
             )[:4]
-        is_seen = bool(points) or presence.item() > 0
+        is_present = bool(points) or presence.item() > 0
         return [
-            Proposal(mask.float().cpu().numpy(), quality.item() * is_seen, token)
+            Proposal(mask.float().cpu().numpy(), quality.item() * is_present, token)
             for mask, quality, token in zip(masks[0, 0], qualities[0, 0], tokens[0, 0], strict=True)
         ]
 
     def remember(self, encoded: Encoded, proposal: Proposal) -> np.ndarray:
-        """Return the memory of an object in an image: a row for each place, and then the rows of its pointer.
+        """Return the memory of an object in an image: one row per feature map position, followed by SAM's object pointer.
 
-        The library hardens the mask of a frame with prompts. A soft one lets the parts in doubt come back.
+        The library binarises the mask of a prompted frame. Here it stays soft, so that uncertain parts can be recovered later.
         """
         model = self._model(encoded.side)
         with self._running():
@@ -177,11 +177,11 @@ class Sam:
                 self._tensor(proposal.logits)[None, None], encoded.side, mode="bilinear"
             )
             mask = logits.sigmoid() * model.config.sigmoid_scale_for_mem_enc
-            places, _ = model.memory_encoder(
+            spatial, _ = model.memory_encoder(
                 encoded.maps[-1], mask + model.config.sigmoid_bias_for_mem_enc
             )
             pointer = model.object_pointer_proj(proposal.token).reshape(-1, model.mem_dim)
-            return torch.cat([places[0].flatten(1).T, pointer]).half().cpu().numpy()
+            return torch.cat([spatial[0].flatten(1).T, pointer]).half().cpu().numpy()
 
     def _attend_to_memories(self, encoded: Encoded, memories: Sequence[np.ndarray]) -> torch.Tensor:
         """Return the coarsest map of an image after it has attended to memories."""
@@ -189,7 +189,7 @@ class Sam:
         if not memories:
             return coarse + model.no_memory_embedding.view(1, -1, 1, 1)
         count = coarse.shape[2] * coarse.shape[3]
-        places, pointers = self._tensor(np.stack(memories)).float().tensor_split([count], 1)
+        spatial, pointers = self._tensor(np.stack(memories)).float().tensor_split([count], 1)
         slots = list(range(-1, len(memories) - 1))
         positions = model.memory_encoder.position_encoding(
             torch.Size((1, model.mem_dim, *coarse.shape[2:])), self._device, torch.float32
@@ -202,7 +202,7 @@ class Sam:
         ).repeat_interleave(pointers.shape[1], 0)
         attended = model.memory_attention(
             coarse.flatten(2).permute(2, 0, 1),
-            torch.cat([places.flatten(0, 1), pointers.flatten(0, 1)])[:, None],
+            torch.cat([spatial.flatten(0, 1), pointers.flatten(0, 1)])[:, None],
             encoded.positions.flatten(2).permute(2, 0, 1),
             torch.cat([positions.flatten(0, 1), times])[:, None],
             len(times),
@@ -210,17 +210,17 @@ class Sam:
         return attended.reshape(count, -1).T.reshape(coarse.shape)
 
     def side_of(self, memory: np.ndarray) -> int:
-        """Return the side of the images that a memory fits."""
+        """Return the input size in pixels at which a memory was computed."""
         return 16 * isqrt(len(memory))
 
     def _model(self, side: int) -> Sam2VideoModel:
-        """Return the network for a side. All share their weights."""
+        """Return the network for an input size, building it lazily. The networks of all sizes share their weights."""
         with self._building:
             if side not in self._models:
-                whole = self._models[self._side]
+                main = self._models[self._side]
                 with fitting_library(), no_init_weights(), torch.inference_mode(False):
-                    model = _model_for(whole.config, side)
-                    model.load_state_dict(whole.state_dict(), assign=True)
+                    model = _model_for(main.config, side)
+                    model.load_state_dict(main.state_dict(), assign=True)
                 self._models[side] = model.eval().to(self._device)  # pyright: ignore[reportArgumentType]
         return self._models[side]
 
@@ -229,8 +229,8 @@ class Sam:
 
     @contextmanager
     def _running(self) -> Iterator[None]:
-        """Set the arithmetic, whatever a caller's autocast is. The mattes are stored for later edits."""
+        """Enter inference mode with a fixed precision. A caller's autocast must not change the mattes, which are cached."""
         half = torch.bfloat16 if _prefers_bfloat16(self._device) else None
-        arithmetic = torch.autocast(self._device.type, half, enabled=half is not None)
-        with fitting_library(), torch.inference_mode(), arithmetic:
+        autocast = torch.autocast(self._device.type, half, enabled=half is not None)
+        with fitting_library(), torch.inference_mode(), autocast:
             yield

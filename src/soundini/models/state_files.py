@@ -1,4 +1,4 @@
-"""Read weight files without running code from them, build networks for them, and say in one line what is wrong with them."""
+"""Read weight files without running code from them, load the weights into networks, and report failures as one-line errors."""
 
 import io
 import pickle
@@ -18,11 +18,11 @@ from soundini.errors import ModelError
 from soundini.models.store import is_published
 
 _MAX_NAMES_CHARS = 240
-"""Limit for the list of weights in a message."""
+"""Maximum length of the list of weight names in an error message."""
 _OLD_MAGIC = torch.serialization.MAGIC_NUMBER.to_bytes(10, "little")
-"""The number that is pickled first in a file of torch's old format."""
-_TORCHSCRIPT_MARK = "/constants.pkl"
-"""The member by which torch recognises a TorchScript archive."""
+"""The magic number at the start of a file in torch's legacy format."""
+_TORCHSCRIPT_MARKER = "/constants.pkl"
+"""The ZIP member that identifies a TorchScript archive."""
 
 # Checkpoints also contain objects from their training, such as OmegaConf settings. They are read as empty classes with the same
 # names, so that nothing of those packages is imported or run.
@@ -74,7 +74,7 @@ def read_stored(path: Path) -> Any:
     """Read ``.safetensors``, a TorchScript archive, or the tensors and plain containers that ``torch.save`` wrote.
 
     The tensors are memory-mapped if possible.
-    Torch reads its format from before 1.6 only by unpickling all of it, so such a file must have a published hash.
+    Torch's legacy format (before 1.6) needs unrestricted unpickling, so such a file must have a published hash.
 
     Raises:
         ModelError: the file is missing or damaged, or contains or could contain code, which is not run.
@@ -89,7 +89,7 @@ def read_stored(path: Path) -> Any:
         if _has_old_format(path):
             return _read_published(path)
         with zipfile.ZipFile(path) as archive:
-            if any(name.endswith(_TORCHSCRIPT_MARK) for name in archive.namelist()):
+            if any(name.endswith(_TORCHSCRIPT_MARKER) for name in archive.namelist()):
                 return _read_torchscript(archive)
         return _load_with_inert(path, _REPLACED_CLASSES)
     except ModelError:
@@ -123,20 +123,20 @@ def _read_published(path: Path) -> Any:
 def _read_torchscript(archive: zipfile.ZipFile) -> dict[str, Tensor]:
     """Read the tensors of a TorchScript archive, in which OpenAI publishes CLIP. ``torch.jit.load`` would run its code.
 
-    Without its mark, the archive is an ordinary checkpoint of nested objects. Only its code is compressed, and compressed members
-    are left out, so that a small file cannot expand to a huge one.
+    Without the marker, the archive is an ordinary checkpoint of nested objects. Compressed members hold only code, and are
+    skipped, so that a small file cannot expand to a huge one.
     """
     checkpoint = io.BytesIO()
     with zipfile.ZipFile(checkpoint, "w") as copy:
         for member in archive.infolist():
             is_plain = member.compress_type == zipfile.ZIP_STORED
-            if is_plain and not member.filename.endswith(_TORCHSCRIPT_MARK):
+            if is_plain and not member.filename.endswith(_TORCHSCRIPT_MARKER):
                 copy.writestr(member.filename, archive.read(member))
     checkpoint.seek(0)
     classes = torch.serialization.get_unsafe_globals_in_checkpoint(checkpoint)
     checkpoint.seek(0)
-    of_modules = [name for name in classes if name.startswith(("__torch__.", "torch.jit._pickle."))]
-    return dict(_tensors_in(_load_with_inert(checkpoint, of_modules)))
+    modules = [name for name in classes if name.startswith(("__torch__.", "torch.jit._pickle."))]
+    return dict(_tensors_in(_load_with_inert(checkpoint, modules)))
 
 
 def _tensors_in(module: _Inert, prefix: str = "") -> Iterator[tuple[str, Tensor]]:
@@ -182,7 +182,7 @@ def seeded(seed: int) -> Iterator[None]:
 
 
 def load_weights(network: nn.Module, state: Mapping[str, Tensor], what: str) -> None:
-    """Load a state dict into a network, which may be on the meta device. Refuse other names or shapes."""
+    """Load a state dict into a network, which may be on the meta device. Refuse mismatched names or shapes."""
     try:
         network.load_state_dict(state, assign=True)
     except RuntimeError as error:
@@ -196,7 +196,7 @@ def load_weights(network: nn.Module, state: Mapping[str, Tensor], what: str) -> 
 
 @contextmanager
 def naming(path: Path) -> Iterator[None]:
-    """Prefix errors about a file's content with its name."""
+    """Prefix the message of any ``ModelError`` in the ``with`` block with the file's path."""
     try:
         yield
     except ModelError as error:
@@ -210,7 +210,7 @@ def loading(what: str, folder: Path, remedy: str) -> Iterator[None]:
         yield
     except Exception as error:
         if isinstance(error, ModelError) and error.message.values.get("folder") == folder:
-            raise  # the loader of a part has named the folder already
+            raise  # a nested loader has already named the folder
         raise ModelError(
             "cannot load {what} from {folder}: {why}; {remedy}",
             what=what,

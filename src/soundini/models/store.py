@@ -21,16 +21,16 @@ from soundini.base.settings_files import read_yaml
 from soundini.errors import ModelError
 
 LIGHT_PACK = "paper-cpu"
-"""The pack of the paper whose prior needs no weights."""
+"""The pack that runs the paper's method with an analytic *prior* (diffusion model), which has no weights."""
 
 SMALL_PACK = "paper-small"
-"""The pack of the paper whose prior is the slim one in the package."""
+"""The pack that runs the paper's method with the small prior that ships with soundini."""
 
 LAPTOP_PACKS = (SMALL_PACK, LIGHT_PACK)
-"""Packs of the paper that need no large download but CLIP."""
+"""The packs whose only large download is CLIP."""
 
 PACKS = ("paper-256", "paper-512", "paper-512-uncond", *LAPTOP_PACKS)
-"""Names of the packs of the paper."""
+"""All packs that run the paper's method."""
 
 UNETS = {
     "paper-256": "guided_256_uncond",
@@ -44,25 +44,25 @@ CLIP = "clip_vit_b32"
 _CLIPS = (CLIP, "clip_vit_b16")
 
 SOUND_ENCODERS = ("swin_audio", "vipant_audio", "resnet18_audio", "wav2clip_audio")
-"""Published sound encoders for the space of CLIP ViT-B/32, in order of preference."""
+"""Published sound encoders for the embedding space of CLIP ViT-B/32, in order of preference."""
 
 OWN_SOUND_ENCODER = "soundini_audio"
-"""The encoder that embeds the phrases of a sound's classes by CLIP. It replaces a missing published encoder."""
+"""Our fallback for a missing published encoder. It classifies a sound, and embeds descriptions of the classes with CLIP."""
 
 SOUND_HEAD = "soundini_head"
-"""Our trained sound encoder. One in the models folder takes the place of the package's."""
+"""Our trained sound encoder. Weights in the models folder override those that ship with soundini."""
 
 OWN_ENCODERS = (OWN_SOUND_ENCODER, SOUND_HEAD)
 
 OBJECTS = "objects"
-"""The network that follows objects."""
+"""The object tracker, SAM 2.1."""
 
 LARGE_PARSER = "dinov2_small"
 """The backbone of the large scene parser."""
 
 
 RECOMMENDED = "recommended"
-"""Stands for the checkpoints that improve everyday edits, as far as this installation can run them."""
+"""An alias for the checkpoints that improve everyday edits and that this installation can run."""
 
 SOURCE_SUFFIX = ".source.json"
 """Suffix of the file beside converted weights that says where they came from."""
@@ -77,12 +77,12 @@ class Source:
     file: str
     """Name in the downloads folder. This is the published name, unless that is as vague as "last.ckpt"."""
     urls: tuple[str, ...]
-    """Addresses of this file, in order of preference."""
+    """Download URLs, in order of preference."""
     sha256: str | None = None
     sha256_prefix: str | None = None
     """First digits of the hash, if only these are published, as in torchvision's file names."""
     git_blob: str | None = None
-    """Name of the file's git object, if it is published, see :func:`git_blob`."""
+    """The file's git object hash, if it is published, see :func:`git_blob`."""
     bytes: int | None = None
     about_bytes: int | None = None
     """Approximate size, if the exact one is not published."""
@@ -125,14 +125,14 @@ class Entry:
     licence: str
     purpose: str
     numbers: int
-    """Lower bound for the number of weights in the file."""
+    """Lower bound for the number of parameters in the file."""
     packs: tuple[str, ...] = ()
     restriction: str = ""
     """Restrictions of the licence, or doubts about it. Empty for a free licence."""
     converted: str = ""
     """Path of the converted weights in the models folder, if it is not ``NAME/model.safetensors``."""
     copied: tuple[str, ...] = ()
-    """Beginnings of the names of the weights that are used as they are published."""
+    """For a checkpoint that needs no conversion, the name prefixes of the tensors to copy. Otherwise empty."""
 
     @property
     def file(self) -> str:
@@ -145,7 +145,7 @@ class Entry:
         return f"{first.urls[0]} ({first.fingerprint})"
 
     def least_bytes(self, source: Source) -> int:
-        """Return the published size, or else that in half precision."""
+        """Return the minimum valid file size: the published size, or else the size of the parameters in float16."""
         return source.bytes or 2 * self.numbers
 
     @property
@@ -174,7 +174,7 @@ def find_entry(name: str) -> Entry:
 
 
 def fetched_as(name: str) -> list[Entry]:
-    """Return the checkpoints that are fetched by a name. The large parser comes with the network for objects."""
+    """Return the checkpoints that ``weights fetch NAME`` downloads. The object tracker includes the large parser's backbone."""
     names = [name, LARGE_PARSER] if name == OBJECTS else [name]
     if name == RECOMMENDED:
         names = [entry.name for entry in entries() if entry.copied]
@@ -192,7 +192,7 @@ def git_blob(path: Path) -> str:
 
 
 def mismatch(path: Path, source: Source, least_bytes: int = 0) -> str:
-    """Describe how a file differs from the published one, if it does."""
+    """Describe how a file differs from the published one, or return an empty string if it matches."""
     size = path.stat().st_size
     if source.bytes is not None and size != source.bytes:
         return f"it has {size:,} bytes, not {source.bytes:,}"
@@ -207,7 +207,7 @@ def mismatch(path: Path, source: Source, least_bytes: int = 0) -> str:
 
 
 def is_published(path: Path) -> bool:
-    """Return whether a file has the whole hash of a published one. A hash's first digits could be forged."""
+    """Return whether a file matches the full hash of a published file. A hash prefix is not enough, because it can be forged."""
     sources = [_EFFICIENTNET, *(source for entry in entries() for source in entry.sources)]
     return any((each.sha256 or each.git_blob) and not mismatch(path, each) for each in sources)
 
@@ -237,8 +237,8 @@ def _packaged(package_file: str) -> Path:
     return Path(folders[0]) / name
 
 
-def by_hand(entry: Entry) -> str:
-    """Explain how to install a checkpoint without a network."""
+def offline_instructions(entry: Entry) -> str:
+    """Explain how to install a checkpoint manually on a machine without internet access."""
     target = downloads_folder() / entry.file
     return (
         f"Get {entry.origin} on another machine, put it in {target.parent} as {target.name}, "
@@ -253,7 +253,7 @@ class Status:
     """``downloaded`` means that it is not imported yet."""
     path: Path | None
     detail: str = ""
-    """A problem and its remedy, or the note in the weights. Usually empty."""
+    """A problem and its remedy, or the note in the weight file's metadata. Usually empty."""
 
 
 def inventory(*, check: bool = False) -> list[Status]:
@@ -273,7 +273,7 @@ def converted_file(name: str) -> Path:
 
 
 def ready_weights(name: str, pack: str = "") -> Path:
-    """Return the path of a converted checkpoint, or raise an error that says how to get it, or its whole ``pack``."""
+    """Return the path of a converted checkpoint, or raise an error that says how to fetch it (or all of ``pack``, if given)."""
     path = converted_file(name)
     if path.is_file():
         return path
@@ -289,22 +289,22 @@ def ready_weights(name: str, pack: str = "") -> Path:
         name=name,
         purpose=entry.purpose,
         same=pack or name,
-        how=by_hand(entry),
+        how=offline_instructions(entry),
     )
 
 
 def weights_hash(weights: Path) -> str:
-    """Return the SHA-256 of a weight file. It is not read if it has not changed since its import noted that."""
+    """Return the SHA-256 of a weight file. Reuse the hash recorded at import if the file has not changed since."""
     status = weights.stat()
     return _hash_at(weights, status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns)
 
 
 @lru_cache(64)
-def _hash_at(weights: Path, _inode: int, _size: int, *changed: int) -> str:
-    """Hash a file. The other arguments are only the key of the cache."""
+def _hash_at(weights: Path, _inode: int, _size: int, *timestamps: int) -> str:
+    """Return the recorded or computed hash of a file. The inode and size serve only as part of the cache key."""
     with suppress(OSError, ValueError, KeyError, TypeError):
         source = weights.with_suffix(SOURCE_SUFFIX)
-        if max(changed) < source.stat().st_mtime_ns:
+        if max(timestamps) < source.stat().st_mtime_ns:
             return str(json.loads(source.read_text("utf-8"))["sha256"])
     return file_hash(weights)
 
@@ -326,10 +326,10 @@ def status_of(entry: Entry, *, check: bool = False) -> Status:
             )
         return Status(entry, "ready", weights, source.get("note", ""))
     for download, published in downloads(entry):
-        if check and (wrong := mismatch(download, published)):
-            return Status(entry, "damaged", download, f"{wrong}; delete it and fetch it again")
+        if check and (problem := mismatch(download, published)):
+            return Status(entry, "damaged", download, f"{problem}; delete it and fetch it again")
         return Status(entry, "downloaded", download, f"run: soundini weights import {download}")
-    return Status(entry, "missing", None, by_hand(entry))
+    return Status(entry, "missing", None, offline_instructions(entry))
 
 
 def paper_weights(name: str, *, sound: str | None = None) -> dict[str, Path]:
@@ -339,7 +339,7 @@ def paper_weights(name: str, *, sound: str | None = None) -> dict[str, Path]:
     laptops have only a CLIP and a sound encoder.
 
     Args:
-        sound: name of the sound encoder, or None for the first that is installed (on laptops: for our own).
+        sound: name of the sound encoder, or None for the first that is installed. The laptop packs default to our own.
     """
     if name in LAPTOP_PACKS:
         return {kind: ready_weights(kind) for kind in (CLIP, sound or OWN_SOUND_ENCODER)}

@@ -1,6 +1,6 @@
-"""Cache what networks have computed on disk, so that a later edit need not load or run them.
+"""Cache the outputs of networks on disk, so that a later edit need not load or run them.
 
-A result is found by a hash of its inputs, of soundini's source, and of the arithmetic of the machine.
+The cache key is a hash of the inputs, soundini's source code, and the CPU features and thread count, which affect rounding.
 """
 
 import hashlib
@@ -21,7 +21,7 @@ _PACKAGE = Path(__file__).parents[1]
 
 
 def _hash_source() -> bytes:
-    """Hash the code and the tables of the whole package. A list of what sampling calls would soon be out of date."""
+    """Hash all code and CSV tables of the package. A list of only the relevant modules would soon be out of date."""
     files = []
     for folder, _, names in os.walk(_PACKAGE):
         for path in (f"{folder}/{name}" for name in names if name.endswith((".py", ".csv"))):
@@ -32,7 +32,7 @@ def _hash_source() -> bytes:
 
 @lru_cache(maxsize=1)
 def _hash_files(files: tuple[tuple[str, int], ...]) -> bytes:
-    """Hash the content of files, given with their times of change. They are read again only if a time differs."""
+    """Hash the content of files, given as ``(path, ctime)``. The result is cached until a ctime changes."""
     digest = hashlib.blake2b()
     for path, _ in files:
         with suppress(OSError):
@@ -41,37 +41,37 @@ def _hash_files(files: tuple[tuple[str, int], ...]) -> bytes:
 
 
 _SOURCE_AT_IMPORT = _hash_source()
-"""If the files change later, a process may run either code: a server keeps the old one, and a notebook reloads."""
+"""Part of the key along with the current source: after a file changes, a server runs the old code, but a notebook may reload."""
 
 
-def digest_of(*given: object) -> str:
-    """Hash some values together with this release, its source and the machine's arithmetic.
+def digest_of(*inputs: object) -> str:
+    """Hash values together with soundini's version and source, torch's version, and the CPU features and thread count.
 
-    The values may be tensors, arrays, containers or dataclasses of them, and whatever its ``repr`` describes in full.
+    The values may be tensors, arrays, containers or dataclasses of them, or any object with a complete ``repr``.
     """
     processor = torch.backends.cpu.get_cpu_capability(), torch.get_num_threads()
     code = __version__, _SOURCE_AT_IMPORT, _hash_source(), torch.__version__
     digest = hashlib.blake2b(digest_size=12)
-    for part in _bytes_of((*code, processor, given)):
+    for part in _bytes_of((*code, processor, inputs)):
         digest.update(part)
     return digest.hexdigest()
 
 
 class StoredResults(StoredArrays):
-    """A folder of the cache for results that depend on the given values, and on no video."""
+    """A folder of the cache for results that depend only on ``inputs``, and on no video."""
 
-    def __init__(self, *given: object) -> None:
-        self._hash = digest_of(*given)
+    def __init__(self, *inputs: object) -> None:
+        self._hash = digest_of(*inputs)
         super().__init__()
 
     def once(self, key: object, compute: Callable[[], np.ndarray]) -> np.ndarray:
-        """Compute an array, unless it is stored for the key."""
+        """Return the cached array for a key, or compute and cache it."""
         if found := self.load(key):
             return found[0]["values"]
         self.save(key, {"values": (values := compute())})
         return values
 
-    def _present_name(self) -> str:
+    def _current_name(self) -> str:
         return f"canvas-{self._hash}"
 
 

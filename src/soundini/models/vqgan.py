@@ -1,4 +1,4 @@
-"""A VQGAN, with which the baseline VQGAN+CLIP paints. Its parts are named as in taming-transformers, whose weights it loads."""
+"""The VQGAN of the VQGAN+CLIP baseline. Its modules are named as in taming-transformers, whose weights it loads."""
 
 import json
 from dataclasses import asdict, dataclass, replace
@@ -21,7 +21,7 @@ class VQGANConfig:
     ch: int
     """Channels at full resolution, a multiple of ``norm_groups``."""
     ch_mult: tuple[int, ...]
-    """Factor on ``ch`` for each level, the finest first. Each level has half the resolution of the previous one."""
+    """Multiplier of ``ch`` for each level, the finest first. Each level has half the resolution of the previous one."""
     num_res_blocks: int
     """Residual blocks per level of the encoder. The decoder has one more."""
     attn_resolutions: tuple[int, ...]
@@ -42,7 +42,7 @@ class VQGANConfig:
 
     @property
     def factor(self) -> int:
-        """Side in pixels of the cell that a code describes."""
+        """The downsampling factor: each code describes a square of this many pixels per side."""
         return 2 ** (len(self.ch_mult) - 1)
 
     @property
@@ -238,7 +238,7 @@ class Codebook(nn.Module):
         return F.normalize(codes, dim=-1) if self.unit else codes
 
     def compared(self, z: Tensor) -> Tensor:
-        """Normalise latents ``[B, D, h, w]`` if codes have unit length."""
+        """Prepare latents ``[B, D, h, w]`` for comparison with the codes: normalise them if the codes have unit length."""
         return F.normalize(z, dim=1) if self.unit else z
 
     def confine(self, z: Tensor) -> Tensor:
@@ -290,9 +290,9 @@ class VQGAN(nn.Module):
         The gradient of the codes is passed on to the latents. This is z + stop(e(z) - z) of van den Oord et al., arXiv
         1711.00937.
         """
-        compared = self.quantize.compared(z)
-        codes, _ = self.quantize(compared)
-        return compared + (codes - compared).detach()
+        latents = self.quantize.compared(z)
+        codes, _ = self.quantize(latents)
+        return latents + (codes - latents).detach()
 
     def forward(self, x: Tensor) -> Tensor:
         """Reconstruct images ``[B, 3, H, W]``."""

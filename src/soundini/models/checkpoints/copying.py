@@ -39,7 +39,7 @@ def write_json(path: Path, content: object) -> None:
 
 
 def copy_published(path: Path) -> Imported | None:
-    """Copy the weights that are used if a file has the hash of a checkpoint that needs no conversion, or else return None."""
+    """Install a file by copying its tensors, if its hash matches a checkpoint that needs no conversion. Otherwise return None."""
     for entry in entries():
         if entry.copied and path.is_file() and not mismatch(path, entry.sources[0]):
             with safe_open(path, "np") as file:
@@ -47,8 +47,8 @@ def copy_published(path: Path) -> Imported | None:
                 kept = {n: file.get_tensor(n) for n in names if n.startswith(entry.copied)}
             make_folder_of(target := converted_file(entry.name))
             write_whole(target, save(kept))
-            numbers = sum(value.size for value in kept.values())
-            result = Imported(entry.name, target, path, file_hash(path), len(kept), numbers)
+            parameters = sum(value.size for value in kept.values())
+            result = Imported(entry.name, target, path, file_hash(path), len(kept), parameters)
             result.write()
             return result
     return None

@@ -1,6 +1,6 @@
 """Plan and run ``soundini weights fetch``: download, check and import the checkpoints of the registry.
 
-A *pack* is a named set of networks for an edit, such as ``paper-256``. To *import* is to convert a published file to ours.
+A *pack* is a named set of networks for an edit, such as ``paper-256``. *Importing* converts a download to soundini's format.
 """
 
 import os
@@ -23,8 +23,8 @@ from soundini.models.downloading import (
     AddressFailed,
     Arrived,
     UnreachableError,
-    arrived_bytes,
     download,
+    downloaded_bytes,
 )
 from soundini.models.store import (
     OWN_ENCODERS,
@@ -44,7 +44,7 @@ if TYPE_CHECKING:
 
 
 OFFLINE_VARIABLE = "HF_HUB_OFFLINE"
-"""Environment variable that switches the network off if it is 1, as for Hugging Face's tools."""
+"""Environment variable that disables downloads if it is 1, as for Hugging Face's tools."""
 _LOCK_POLL_SECONDS = 0.5
 
 
@@ -53,7 +53,7 @@ class Need:
     """One checkpoint to fetch, or the first available of several alternatives."""
 
     candidates: tuple[Entry, ...]
-    """Alternatives in order of preference. The plan counts the size of the first one."""
+    """Alternatives in order of preference. The plan's size estimate uses the first one."""
     state: State
     """State of the first candidate."""
 
@@ -63,13 +63,13 @@ class Need:
 
     @property
     def has_fallback(self) -> bool:
-        """Whether the sound encoder in the package can replace this checkpoint."""
+        """Whether soundini's built-in sound encoder can replace this checkpoint."""
         return self.entry.name in SOUND_ENCODERS and len(self.candidates) > 1
 
 
 @dataclass(frozen=True)
 class FetchPlan:
-    """The checkpoints to fetch, and the space that they take. ``disk_bytes`` counts published and converted files."""
+    """The checkpoints to fetch, and the space that they take. ``disk_bytes`` includes downloads and converted files."""
 
     needs: tuple[Need, ...]
     home: Path
@@ -90,12 +90,12 @@ def plan_fetch(names: Sequence[str], *, sound_encoder: str | None = None) -> Fet
 
     Args:
         names: names of registry entries or packs.
-        sound_encoder: the sound encoder for packs. None for an installed one, or else the first that can be downloaded.
+        sound_encoder: the sound encoder for packs. With None, use an installed one, or else the first that downloads.
     """
     alternatives = _candidates(names, sound_encoder)
     needs = tuple(Need(entries, status_of(entries[0]).state) for entries in alternatives)
     if not all(need.entry.copied for need in needs):
-        import_module("torch")  # which converts them; if it is missing, say so before a download
+        import_module("torch")  # conversion needs torch, so fail before downloading
     root = home_folder()
     missing = [need.entry for need in needs if need.state == "missing"]
     download_bytes = sum(entry.expected_bytes for entry in missing)
@@ -107,7 +107,7 @@ def plan_fetch(names: Sequence[str], *, sound_encoder: str | None = None) -> Fet
 def fetching(plan: FetchPlan, *, offline: bool = False) -> Generator[FetchEvent]:
     """Download, check and import the missing checkpoints of a plan.
 
-    All addresses of a checkpoint are tried, and then its alternatives. If one checkpoint fails, the others are still fetched.
+    All URLs of a checkpoint are tried, and then its alternatives. If one checkpoint fails, the others are still fetched.
     A download is deleted once it is imported, but a file that the user put into the folder stays. Another process's download is
     waited for. With ``offline`` or ``$HF_HUB_OFFLINE``, only files in the downloads folder are imported.
     """
@@ -115,7 +115,7 @@ def fetching(plan: FetchPlan, *, offline: bool = False) -> Generator[FetchEvent]
     failed: list[Need] = []
     folder = downloads_folder()
     with ExitStack() as stack:
-        stack.callback((yield from _locking(folder, plan)).release)
+        stack.callback((yield from _wait_for_lock(folder, plan)).release)
         for need in plan.open_needs:
             for entry in need.candidates:
                 if (yield from _obtain(entry, offline=offline)):
@@ -127,15 +127,15 @@ def fetching(plan: FetchPlan, *, offline: bool = False) -> Generator[FetchEvent]
         raise _missing_error(failed, folder, offline)
 
 
-def _locking(folder: Path, plan: FetchPlan) -> Generator[FetchEvent, None, FileLock]:
-    """Lock the downloads. While another process holds them, report how far it has come with the plan's files."""
+def _wait_for_lock(folder: Path, plan: FetchPlan) -> Generator[FetchEvent, None, FileLock]:
+    """Lock the downloads folder. While another process holds the lock, yield the progress of that process's download."""
     make_folder_of(folder / ".lock")
     busy = Message("another soundini is downloading; waiting for it")
     entries = [need.entry for need in plan.open_needs or plan.needs]
     is_first = True
     while True:
         try:
-            return take_lock(folder / ".lock", busy, patience=_LOCK_POLL_SECONDS)
+            return take_lock(folder / ".lock", busy, timeout=_LOCK_POLL_SECONDS)
         except ConfigError as error:
             if error.message != busy:
                 raise
@@ -143,12 +143,12 @@ def _locking(folder: Path, plan: FetchPlan) -> Generator[FetchEvent, None, FileL
             yield AddressFailed(entries[0], str(folder), str(busy))
         is_first = False
         entry = next((x for x in entries if status_of(x).state == "missing"), entries[-1])
-        yield Arrived(entry.file, arrived_bytes(), entry.expected_bytes)
+        yield Arrived(entry.file, downloaded_bytes(), entry.expected_bytes)
 
 
 def _obtain(entry: Entry, *, offline: bool) -> Generator[FetchEvent, None, bool]:
-    """Fetch and import a checkpoint, or return False. Offline, only downloaded files are used."""
-    if status_of(entry).state == "ready":  # by the process that was waited for
+    """Fetch and import a checkpoint, and return whether that succeeded. Offline, only existing downloads are used."""
+    if status_of(entry).state == "ready":  # another process fetched it while we waited
         return True
     for path, source in downloads(entry):
         if not mismatch(path, source, entry.least_bytes(source)):
@@ -215,7 +215,7 @@ def _candidates(names: Sequence[str], sound_encoder: str | None) -> list[tuple[E
 
 
 def _sound_encoders(chosen: str | None) -> tuple[Entry, ...]:
-    """Return the first installed sound encoder, or else all. There are none to fetch if the one in the package is chosen."""
+    """Return the first installed sound encoder, or else all that match ``chosen``. A built-in encoder matches none."""
     entries = tuple(find_entry(name) for name in SOUND_ENCODERS if chosen in (None, name))
     installed = tuple(entry for entry in entries if status_of(entry).state != "missing")
     return installed[:1] or entries

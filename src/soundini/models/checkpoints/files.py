@@ -43,7 +43,7 @@ def read_checkpoint(path: Path) -> dict[str, Tensor]:
 
 
 def read_note(path: Path) -> str:
-    """Read soundini's note in a file, such as "random weights, seed 0", or return an empty text."""
+    """Read soundini's note in a file, such as "random weights, seed 0", or return an empty string."""
     if path.suffix != ".safetensors":
         return ""
     try:
@@ -81,7 +81,7 @@ def write_safetensors(
 
 
 def random_tensors(layout: Layout, seed: int = 0) -> Iterator[tuple[str, Tensor]]:
-    """Draw random tensors, which depend on the seed and their keys.
+    """Yield a random tensor for each name and shape in a layout. Each depends only on the seed and its name.
 
     Matrices and kernels have a variance of 1 / fan-in, so that activations keep their magnitude. Norms are close to the identity,
     and biases close to 0.

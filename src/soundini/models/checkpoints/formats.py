@@ -44,7 +44,7 @@ from soundini.models.vqgan import CONFIG_FILE, OFFICIAL, VQGAN, VQGANConfig
 
 State = Mapping[str, Tensor]
 
-_GUIDED_ENDS = {
+_GUIDED_TOP_LEVEL = {
     "time_embedding.linear_1": "time_embed.0",
     "time_embedding.linear_2": "time_embed.2",
     "class_embedding": "label_emb",
@@ -65,7 +65,7 @@ _GUIDED_LAYERS = {
     "to_v": "qkv",
     "to_out.0": "proj_out",
 }
-"""Names of layers in guided-diffusion, by their names in diffusers: first those outside, then those inside the blocks."""
+"""Both tables map diffusers' layer names to guided-diffusion's: the first for top-level layers, the second inside blocks."""
 
 SCHEDULER: dict[str, Any] = {
     "_class_name": "DDPMScheduler",
@@ -123,7 +123,7 @@ class Format:
             weights = self.prepare(weights)
         network = self._empty()
         names = {self.published(key): key for key in network.state_dict()}
-        if not set(names.values()) <= weights.keys():  # or another program has renamed them already
+        if not set(names.values()) <= weights.keys():  # not renamed by another program yet
             weights = {names.get(key, key): value for key, value in weights.items()}
         load_weights(network, weights, self.name)
         return weights
@@ -154,7 +154,7 @@ def guided_format(name: str, config: AdmConfig) -> Format:
 
 
 def guided_to_diffusers(state: Mapping[str, Tensor], config: AdmConfig) -> dict[str, Tensor]:
-    """Rename the weights of guided-diffusion for ``UNet2DModel``, and split their joint projections into q, k and v."""
+    """Rename the weights of guided-diffusion for ``UNet2DModel``, and split their fused projections into q, k and v."""
     modules = {key.rpartition(".")[0] for key in _guided_shapes(config)}
     names = {_guided_name(module, config): module for module in modules}
     out: dict[str, Tensor] = {}
@@ -197,8 +197,8 @@ def _guided_name(module: str, config: AdmConfig) -> str:
 
     guided-diffusion numbers its blocks across all levels, diffusers within each level.
     """
-    if module in _GUIDED_ENDS:
-        return _GUIDED_ENDS[module]
+    if module in _GUIDED_TOP_LEVEL:
+        return _GUIDED_TOP_LEVEL[module]
     match = re.fullmatch(r"(\w+)_blocks?\.(?:(\d+)\.)?([a-z]+)\.(\d+)\.(.+)", module)
     assert match is not None, module
     side = match[1]
@@ -254,9 +254,9 @@ def vipant_format(width: int = 768, layers: int = 12) -> Format:
     )
 
 
-def _joint_format(name: str, signature: Layout, network: Callable[[], nn.Module], **more) -> Format:
-    """Describe a network of the joint space, whose ``config.json`` names its format."""
-    return Format(name, signature, network, {"config.json": {"format": name}}, **more)
+def _joint_format(name: str, signature: Layout, network: Callable[[], nn.Module], **rest) -> Format:
+    """Make the format of CLIP or of a sound encoder for CLIP's space. Its ``config.json`` records the format's name."""
+    return Format(name, signature, network, {"config.json": {"format": name}}, **rest)
 
 
 def _vipant_name(key: str) -> str:
@@ -273,7 +273,7 @@ def _vipant_name(key: str) -> str:
 
 
 def _with_mean_kernel(state: dict[str, Tensor]) -> dict[str, Tensor]:
-    """Average the first kernel over its channels, as the input has one."""
+    """Average the first kernel over its input channels, because a spectrogram has only one channel."""
     name = "pre_encoder.conv1.weight"
     return state | {name: state[name].float().mean(dim=1, keepdim=True)}
 
@@ -341,9 +341,9 @@ def _object_network() -> nn.Module:
 
 
 def _parser_backbone() -> nn.Module:
-    """Build DINOv2 to check or make other weights than the published ones, which are only copied."""
+    """Build DINOv2, to validate custom weights or generate random ones. The published weights are only copied."""
     with fitting_library():
-        # Not from the package itself, for which the type checker reads all of its models.
+        # Importing from the top-level package would make the type checker read all of its models.
         from transformers.models.dinov2.configuration_dinov2 import Dinov2Config
         from transformers.models.dinov2.modeling_dinov2 import Dinov2Model
     with torch.random.fork_rng(devices=[]):

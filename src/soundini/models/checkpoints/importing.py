@@ -35,8 +35,8 @@ def import_checkpoint(path: Path, formats: tuple[Format, ...] = FORMATS) -> Impo
     for name, content in kind.json_files.items():
         write_json(target.parent / name, content)
     write_safetensors(target, converted, {NOTE: note})
-    numbers = sum(value.numel() for value in converted.values())
-    result = Imported(kind.name, target, path, file_hash(path), len(converted), numbers, note)
+    parameters = sum(value.numel() for value in converted.values())
+    result = Imported(kind.name, target, path, file_hash(path), len(converted), parameters, note)
     result.write()
     return result
 

@@ -1,1 +1,1 @@
-"""Estimate optical flow, smooth it, and follow it."""
+"""Estimate and smooth optical flow, and propagate frames and noise along it."""

@@ -9,7 +9,7 @@ from soundini.method.flow import FlowPairs
 from soundini.method.warp import warp
 
 _MIN_WEIGHT = 0.01
-"""Total weight below which an average fades to 0."""
+"""Minimum divisor of the weighted average. Where the total weight is lower, the average fades to 0."""
 
 
 def average_along(
@@ -20,32 +20,32 @@ def average_along(
     Args:
         weights: row i holds the weight of each frame in the average for frame i, on the CPU.
         valid: where a frame may be used for other frames; by default everywhere.
-        norm: 1 gives the mean, and 2 keeps the variance of independent values.
+        norm: the p-norm of the weights to divide by. 1 gives the mean, and 2 preserves the variance of independent values.
 
     Shape:
         ``x`` and the result: ``[T, C, H, W]`` with ``T = len(pairs) + 1``; ``weights``: ``[T, T]``; ``valid``: ``[T, 1, H, W]``.
     """
-    reach = max(weights.nonzero().diff().abs().flatten().tolist(), default=0)
+    radius = max(weights.nonzero().diff().abs().flatten().tolist(), default=0)
     own_weight = weights.diagonal().to(x).view(-1, 1, 1, 1) * torch.ones_like(x[:, :1])
     total, total_weight = own_weight * x, own_weight**norm
     values = x if valid is None else torch.cat([x, valid], 1)
     for sign, (flow, visible, source, target) in zip((1, -1), pairs.directions(), strict=True):
         steps = torch.cat([flow, visible], 1)
-        for distance in range(1, reach + 1):
+        for distance in range(1, radius + 1):
             if distance > 1:  # follow each path for one more frame
                 steps, flow = steps[target], flow[source]
                 step, is_step_visible = warp(steps, flow).split(2, 1)
                 flow, visible = flow + step, visible[source] * is_step_visible
             targets, sources = (slice(None, -distance), slice(distance, None))[::sign]
-            shares = weights.diagonal(sign * distance)
-            if not shares.any():
+            factors = weights.diagonal(sign * distance)
+            if not factors.any():
                 continue
-            rows = slice(None) if shares.all() else shares.nonzero().flatten().tolist()
-            moved = warp(values[sources][rows], flow[rows])
-            weight = visible[rows] * shares[rows].to(x).view(-1, 1, 1, 1)
+            rows = slice(None) if factors.all() else factors.nonzero().flatten().tolist()
+            warped = warp(values[sources][rows], flow[rows])
+            weight = visible[rows] * factors[rows].to(x).view(-1, 1, 1, 1)
             if valid is not None:
-                moved, weight = moved[:, :-1], weight * moved[:, -1:]
-            total[targets][rows] += weight * moved
+                warped, weight = warped[:, :-1], weight * warped[:, -1:]
+            total[targets][rows] += weight * warped
             total_weight[targets][rows] += weight**norm
     return total / (total_weight ** (1 / norm)).clamp_min(_MIN_WEIGHT)
 
@@ -53,14 +53,14 @@ def average_along(
 def carry_noise(
     noise: Tensor, fresh: Tensor, pairs: FlowPairs, correlations: Sequence[float] | None = None
 ) -> Tensor:
-    """Carry the first frame's noise along the flow, and fill what comes into view from ``fresh``, independent noise.
+    """Carry the first frame's noise along the flow, and fill newly visible pixels from the independent noise ``fresh``.
 
     Noise moves to the nearest pixel, because interpolation would lower its variance. The remainder is added to the next move,
-    so slow motion is not rounded away. Where the flow stretches the frame, a value is used only once: a prior would read
-    repeated values as streaks.
+    so slow motion is not rounded away. Where the flow stretches the frame, a value is used only once, because a diffusion
+    model would turn repeated values into streaks.
 
     Args:
-        correlations: of the noise within each pair; 1 by default. Below 1, fresh noise is mixed in.
+        correlations: the noise's correlation in each pair of adjacent frames; 1 by default. Below 1, fresh noise is mixed in.
 
     Shape:
         ``noise``, ``fresh``: ``[T, 3, H, W]``; returns the same.
@@ -79,9 +79,9 @@ def carry_noise(
         origins = rows * width + (pixel_index % width + right).clamp(0, width - 1)
         # Of all pixels that would take the same value, only the first gets it.
         unused = torch.full_like(pixel_index, height * width).float()
-        users = torch.where(is_visible.flatten(), pixel_index.float(), unused)
-        is_first = unused.scatter_reduce(0, origins, users, "amin")[origins] == pixel_index
-        moved = carried[-1].flatten(2)[..., origins].unflatten(2, (height, width))
-        renewed = correlation * moved + (1 - correlation**2) ** 0.5 * fresh[i + 1]
+        claims = torch.where(is_visible.flatten(), pixel_index.float(), unused)
+        is_first = unused.scatter_reduce(0, origins, claims, "amin")[origins] == pixel_index
+        warped = carried[-1].flatten(2)[..., origins].unflatten(2, (height, width))
+        renewed = correlation * warped + (1 - correlation**2) ** 0.5 * fresh[i + 1]
         carried.append(torch.where(is_first.view(height, width), renewed, fresh[i + 1]))
     return torch.cat(carried)

@@ -14,7 +14,7 @@ from soundini.method.warp import resize_flow
 
 _LUMA = (0.299, 0.587, 0.114)
 _MIN_SIDE = 64
-"""Shorter side in pixels below which the pyramid has no level that fits a patch of 8 pixels."""
+"""Minimum shorter side in pixels. In smaller frames, no level of the pyramid fits a patch of 8 pixels."""
 
 
 class DISFlow:
@@ -35,12 +35,12 @@ class DISFlow:
         if batch == 0:
             return frames_a.new_zeros(0, 2, height, width)
         estimate = partial(estimate_flow, quality="medium")
-        flows = map_in_threads(estimate, _greys(frames_a), _greys(frames_b))
+        flows = map_in_threads(estimate, _to_luma(frames_a), _to_luma(frames_b))
         flow = torch.from_numpy(np.stack(flows)).permute(0, 3, 1, 2).contiguous()
         return resize_flow(flow, (height, width)).to(frames_a)
 
 
-def _greys(frames: Tensor) -> list[np.ndarray]:
+def _to_luma(frames: Tensor) -> list[np.ndarray]:
     """Convert frames to 8-bit luma with the minimum size for DIS."""
     frames = frames.detach().float()
     height, width = frames.shape[-2:]

@@ -11,8 +11,8 @@ from torch import Tensor, nn
 from soundini.method.warp import resize_flow
 from soundini.models.state_files import load_weights, naming, read_state, without_weights
 
-CELL = 8
-"""Side in pixels of the cells for which RAFT computes one vector each."""
+STRIDE = 8
+"""Stride of RAFT's feature maps in pixels. It computes one flow vector per *cell* of this size."""
 
 
 def refine(
@@ -20,7 +20,7 @@ def refine(
 ) -> Tensor:
     """Compute the flow between frames from their features, and the context encoder's output for the first frames.
 
-    This is the loop of torchvision's network, but only the last iteration is upsampled, and no copy waits for the device.
+    This is torchvision's loop, but it upsamples only the last iteration, and avoids copies that block on the GPU.
 
     Shape:
         ``features_a``, ``features_b``: ``[B, C, h, w]``; returns ``[B, 2, 8 h, 8 w]``.
@@ -64,13 +64,13 @@ def _look_up(pyramid: list[Tensor], target: Tensor, radius: int) -> Tensor:
         ``target``: ``[B, 2, h, w]``, x and y; returns ``[B, levels * (2 radius + 1)^2, h, w]``.
     """
     count, _, height, width = target.shape
-    reach = torch.arange(-radius, radius + 1, device=target.device, dtype=target.dtype)
+    shifts = torch.arange(-radius, radius + 1, device=target.device, dtype=target.dtype)
     # x varies along the first axis, because RAFT was trained that way
-    around = torch.stack(torch.meshgrid(reach, reach, indexing="ij"), dim=-1)
+    offsets = torch.stack(torch.meshgrid(shifts, shifts, indexing="ij"), dim=-1)
     centre = target.permute(0, 2, 3, 1).reshape(-1, 1, 1, 2)
     samples = []
     for volume in pyramid:
-        x, y = (centre + around).unbind(-1)
+        x, y = (centre + offsets).unbind(-1)
         sides = (volume.shape[-1], volume.shape[-2])
         unit = [2 * axis / (side - 1) - 1 for axis, side in zip((x, y), sides, strict=True)]
         sampled = F.grid_sample(volume, torch.stack(unit, dim=-1), align_corners=True)
@@ -87,7 +87,7 @@ def _grid(like: Tensor) -> Tensor:
 
 
 _MIN_SIDE = 128
-"""Shorter side in pixels below which the last pyramid level is one pixel wide, and torchvision divides by zero."""
+"""Minimum shorter side in pixels. Below it, the last pyramid level is one pixel wide, and torchvision divides by zero."""
 
 
 class RAFTFlow:
@@ -132,7 +132,7 @@ class RAFTFlow:
         return self._refine(features_a, features_b, self._context(frames_a), frames_a)
 
     def between_neighbours(self, frames: Tensor, batch_size: int) -> tuple[Tensor, Tensor]:
-        """Estimate all flows, but encode each frame only once."""
+        """Return the forward and backward flow between all consecutive frames, encoding each frame only once."""
         batches = frames.split(batch_size)
         features = torch.cat([self._encode(batch) for batch in batches])
         context = torch.cat([self._context(batch) for batch in batches])
@@ -190,5 +190,5 @@ def _padded_size(frames: Tensor) -> tuple[tuple[int, int], tuple[int, int], tupl
 
 def _margins(side: int) -> tuple[int, int]:
     """Return the padding that makes a side a multiple of 8."""
-    extra = -side % CELL
+    extra = -side % STRIDE
     return extra // 2, extra - extra // 2

@@ -1,4 +1,4 @@
-"""Smooth an optical flow, so that a sampled image can be warped along it without tearing."""
+"""Smooth an optical flow, so that a generated image can be warped along it without tearing."""
 
 import torch
 import torch.nn.functional as F
@@ -8,17 +8,17 @@ from soundini.method.filters import blurred
 from soundini.method.flow import FlowPairs
 
 _SMOOTHING_SIGMA = 0.07
-"""Deviation of the Gaussian over which flow is averaged, as a fraction of the longer side."""
+"""Sigma of the Gaussian that smooths the flow, as a fraction of the longer side."""
 _FULL_CONTRAST = 0.03
-"""Local contrast from which a pixel's flow is fully trusted."""
+"""A pixel's flow gets full weight if its local contrast reaches this value."""
 _MEAN_WEIGHT = 0.02
 """Weight of a frame's mean flow, which fills large areas without texture."""
 
 
 def smooth_flow(flow: Tensor, frames: Tensor, weight: Tensor) -> Tensor:
-    """Average a flow over the textured pixels of its first frames, each counting by its weight.
+    """Blur a flow, weighting each pixel by ``weight`` and by the local contrast of ``frames``, where the flow starts.
 
-    A blank sky has no flow of its first_frames, and takes that of the rest.
+    An area without texture, such as a clear sky, has no reliable flow, so it gets the flow of its surroundings.
     """
     contrast = (frames - F.avg_pool2d(frames, 5, 1, 2, count_include_pad=False)).abs()
     weight = (weight + 0.01) * (contrast.mean(1, keepdim=True) / _FULL_CONTRAST).clamp(
@@ -31,11 +31,11 @@ def smooth_flow(flow: Tensor, frames: Tensor, weight: Tensor) -> Tensor:
 
 
 def region_motion(pairs: FlowPairs, frames: Tensor, mask: Tensor) -> FlowPairs:
-    """Return the smooth flow of a masked region, continued behind whatever passes in front of it."""
+    """Return the smooth flow of a masked region, extrapolated behind objects that occlude it."""
     if not len(pairs):
         return pairs
     forward, backward = (
-        smooth_flow(flow, frames[first_frames], visible * mask[first_frames])
-        for flow, visible, first_frames, _ in pairs.directions()
+        smooth_flow(flow, frames[source], visible * mask[source])
+        for flow, visible, source, _ in pairs.directions()
     )
     return FlowPairs.unoccluded(forward, backward)

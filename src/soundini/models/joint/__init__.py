@@ -1,1 +1,1 @@
-"""*Joint spaces*: encoders that embed sounds and images so that the cosine says how well they match."""
+"""*Joint spaces*: encoders that embed sounds and images so that cosine similarity measures how well they match."""

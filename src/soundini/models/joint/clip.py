@@ -15,7 +15,7 @@ from torch import Tensor, nn
 HEAD_WIDTH = 64
 """Channels of each attention head."""
 GELU_SLOPE = 1.702
-"""CLIP approximates GELU by x sigmoid(a x) with this a."""
+"""The constant a in CLIP's approximation of GELU, x sigmoid(a x)."""
 
 
 @dataclass(frozen=True)
@@ -121,8 +121,8 @@ class VisionTransformer(nn.Module):
 
     def forward(self, pixels: Tensor) -> Tensor:
         patches = self.conv1(pixels).flatten(2).transpose(1, 2)
-        first = self.class_embedding.expand(len(patches), 1, -1)
-        tokens = torch.cat([first, patches], dim=1) + self.positional_embedding
+        class_token = self.class_embedding.expand(len(patches), 1, -1)
+        tokens = torch.cat([class_token, patches], dim=1) + self.positional_embedding
         return self.ln_post(self.transformer(self.ln_pre(tokens)))[:, 0] @ self.proj
 
 
@@ -144,8 +144,8 @@ class TextTower(nn.Module):
 
     def encode_text(self, tokens: Tensor) -> Tensor:
         """Embed padded tokens ``[B, context_length]``, which are on the CPU, as ``[B, dim]``, not normalised."""
-        ends = tokens.argmax(-1)  # the token that ends a text has the highest number
-        # No token sees those after it, so the padding can be left out. It is most of the work.
+        ends = tokens.argmax(-1)  # the end-of-text token has the highest ID
+        # Attention is causal, so the padding can be dropped, which saves most of the work.
         length = int(ends.max()) + 1
         x = self.token_embedding(tokens[:, :length].to(self.text_projection.device))
         x = x + self.positional_embedding[:length]

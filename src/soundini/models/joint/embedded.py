@@ -1,7 +1,7 @@
-"""The joint space of a pack that a user trained, and of the pack ``debug``. It replaces CLIP and the sound encoder.
+"""A small joint embedding space of sounds and images, which replaces CLIP in user-trained model packs and in the pack ``debug``.
 
-A small image network and a small sound network (the *towers*) embed into one space, in which each class of sounds has a
-direction, its *prototype*. Packs were saved with three architectures of the sound tower, which are told apart by their weights.
+A small image network and a small sound network (the *towers*) embed into one space, in which each sound class has a direction,
+its *prototype*. Saved packs have one of three sound tower architectures, which is detected from the weight names.
 """
 
 from collections.abc import Mapping, Sequence
@@ -193,38 +193,38 @@ TEMPERATURE = 0.1
 """Temperature of the softmax over cosines, in training and in :meth:`EmbeddedJointSpace.name_sounds`."""
 
 MIN_SHARE = 1 / 3000
-"""Lower limit for the share of a class in an embedding.
+"""Minimum probability (*share*) of a class in an embedding.
 
 With it, |z| in :meth:`EmbeddedJointSpace.embed_shares` stays below 1 for nine classes.
 """
 
 CONTEXT_SECONDS = 10.0
-"""Maximum length of the sound from which the class of a moment is recognised. It ends where the class changes."""
+"""Maximum length of the window that classifies a moment. The window never crosses a change of class."""
 
 _SHORT_WINDOW_STEPS = 12
-"""Length of the windows that detect a change of class, 2.2 s."""
+"""Length of the windows that detect a change of class, 2.2 s. A *step* is eight spectrogram columns."""
 
 _CHANGE_PENALTY = 1.0
-"""Log likelihood in nats that a change of class must gain. As the short windows overlap, each counts a twelfth."""
+"""Minimum gain in log likelihood (nats) for a change of class. The short windows overlap, so each is weighted by 1/12."""
 
 _MAX_SHIFT_STEPS = 6
-"""Limit for moving a change of class to the place where the features change."""
+"""Maximum distance by which a class boundary is moved to align it with a change in the features."""
 
 _CROSSFADE_STEPS = 3
 """Length of the crossfade between two classes, 0.56 s."""
 
 _CHUNK_COLUMNS = 1024
-"""Length of the parts in which the sound network processes a spectrogram."""
+"""The sound network processes a spectrogram in chunks of this many columns."""
 
 _CONTEXT_COLUMNS = 56
 """Receptive field of a feature on either side, rounded up to whole steps."""
 
-_KEY_OF_LOW_RANK = "convs.1.narrow.weight"
+_LOW_RANK_KEY = "convs.1.narrow.weight"
 """A weight that only the sound network of an :class:`EarlyJointSpace` has."""
-_KEY_OF_PLAIN = "convs.0.weight"
+_PLAIN_KEY = "convs.0.weight"
 """A weight that only a :class:`SoundNetwork` has."""
 _TAGGER_LAYERS = ("wide", "hidden", "out")
-"""Prefixes of layers that the file of a sound network may hold, and that are not used."""
+"""Name prefixes of unused layers in a sound network's weight file, which are dropped on loading."""
 
 
 class EmbeddedJointSpace(nn.Module):
@@ -272,9 +272,9 @@ class EmbeddedJointSpace(nn.Module):
                 for name in ("image_tower", "sound_network", "sound_head", "prototypes")
             )
             sound_state = {k: v for k, v in sound_state.items() if not k.startswith(_TAGGER_LAYERS)}
-            network = SoundNetwork() if _KEY_OF_PLAIN in sound_state else ResidualSoundNetwork()
-            if _KEY_OF_LOW_RANK in sound_state:
-                cls, sound_state = EarlyJointSpace, _of_full_rank(sound_state)
+            network = SoundNetwork() if _PLAIN_KEY in sound_state else ResidualSoundNetwork()
+            if _LOW_RANK_KEY in sound_state:
+                cls, sound_state = EarlyJointSpace, _to_full_rank(sound_state)
                 head = nn.Linear(SoundNetwork.WIDTHS[-1], config["dim"])
             else:
                 head = SoundHead(len(prototypes), network.width)
@@ -295,12 +295,12 @@ class EmbeddedJointSpace(nn.Module):
     ) -> Tensor:
         """See :meth:`soundini.models.joint.protocol.JointSpace.embed_sound`.
 
-        By default, a window ends where the class changes. Windows of another length are not cut.
+        Windows of the default length end at class boundaries. With another ``window_seconds``, they can cross them.
         """
         steps = self.listen(torch.from_numpy(mel_spectrogram(waveform.numpy(force=True), self.mel)))
-        uncut_seconds = window_seconds if window_seconds != self.window_seconds else None
+        fixed_seconds = window_seconds if window_seconds != self.window_seconds else None
         centres = (np.arange(len(steps)) + 0.5) * self.step_seconds
-        curves = self.step_shares(steps, uncut_seconds).T
+        curves = self.step_shares(steps, fixed_seconds).T
         shares = np.stack([np.interp(times.numpy(force=True), centres, c) for c in curves], 1)
         return self.embed_shares(torch.from_numpy(shares).float().to(waveform.device))
 
@@ -327,7 +327,7 @@ class EmbeddedJointSpace(nn.Module):
         Short windows find the changes of class. Then every step is classified by its context between two changes.
 
         Args:
-            window_seconds: length of windows that are not cut, or None for ten seconds that end where the class changes.
+            window_seconds: a fixed window length that ignores class boundaries, or None for up to ten seconds within a class.
         """
         length = max(1, round((window_seconds or self.window_seconds) / self.step_seconds))
         segments = [0]
@@ -367,7 +367,7 @@ class EmbeddedJointSpace(nn.Module):
 
 
 class EarlyJointSpace(EmbeddedJointSpace):
-    """A joint space with a linear sound head, which recognises a moment by the 2.3 seconds around it."""
+    """The joint space of older packs: a linear sound head embeds each moment from the 2.3 seconds around it."""
 
     COLUMNS = 100
     """Length of a window in training."""
@@ -395,7 +395,7 @@ def _floats(path: Path) -> dict[str, Tensor]:
     return {name: value.float() for name, value in load_file(path).items()}
 
 
-def _of_full_rank(state: dict[str, Tensor]) -> dict[str, Tensor]:
+def _to_full_rank(state: dict[str, Tensor]) -> dict[str, Tensor]:
     """Multiply the factors of low-rank convolutions."""
     full = {name: value for name, value in state.items() if ".narrow." not in name}
     for name in state.keys() - full.keys():

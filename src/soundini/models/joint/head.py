@@ -1,7 +1,7 @@
 """The sound encoder of the default edit (the paper's f_s): a small trained head that maps a sound into CLIP's space.
 
-Its inputs are the frozen features and the class probabilities (*shares*) of the *ear*, which is soundini's sound classifier. The
-*phrases* of a class are the texts that describe what an edit shows for it.
+Its inputs are the frozen features and the class probabilities (*shares*) of the *ear*, which is soundini's sound classifier.
+Each class has *phrases*, short texts that describe what an edit shows for that sound.
 """
 
 from pathlib import Path
@@ -19,17 +19,17 @@ from soundini.models.store import SOUND_HEAD, converted_file
 from soundini.sound.hearing.ear import Ear, embedded_ear
 
 _RESIDUAL_SCALE = 0.03
-"""Factor on the output of the hidden layer, so that early steps stay near the vectors of the classes."""
+"""Scale of the learned residual, so that the output stays near the class embeddings early in training."""
 _CONTEXT_SECONDS = 2.0
-"""Seconds on either side of a moment whose windows are averaged."""
+"""The ear's features are averaged over this many seconds on either side of each time."""
 
 
 class SoundHead(nn.Module):
-    """Mixes a vector for each class by its share, and adds what a hidden layer reads in the features.
+    """Sums the class embeddings, weighted by probability, and adds a residual that an MLP predicts from the features.
 
     Attributes:
-        projection: standardises the features, less their ``mean``.
-        names: the vectors of the classes, which are their phrases in CLIP. Only the two layers are trained.
+        projection: a matrix that standardises the features, after ``mean`` is subtracted.
+        names: the class embeddings, which are CLIP's text embeddings of the phrases. Only the MLP's two layers are trained.
     """
 
     mean: Tensor
@@ -58,12 +58,12 @@ class SoundHead(nn.Module):
     def forward(self, features: Tensor, shares: Tensor, dropout: float = 0.0) -> Tensor:
         components = (features - self.mean) @ self.projection
         hidden = F.dropout(F.gelu(self.hidden(F.dropout(components, dropout))), dropout)
-        of_classes = F.normalize(shares @ self.names, dim=-1)
-        return F.normalize(of_classes + _RESIDUAL_SCALE * self.out(hidden), dim=-1)
+        class_mix = F.normalize(shares @ self.names, dim=-1)
+        return F.normalize(class_mix + _RESIDUAL_SCALE * self.out(hidden), dim=-1)
 
 
 class HeadSpace(PhraseSpace):
-    """CLIP's towers, with our trained sound encoder. The phrases remain for sounds that a user names."""
+    """CLIP with our trained sound encoder. Sound classes that a user specifies are still embedded by their phrases."""
 
     def __init__(self, clip: ClipTowers, ear: Ear, head: Path) -> None:
         super().__init__(clip, ear)
@@ -77,10 +77,10 @@ class HeadSpace(PhraseSpace):
     def embed_sound(
         self, waveform: Tensor, times: Tensor, window_seconds: float | None = None
     ) -> Tensor:
-        """Embed the windows around each time, and none beyond a change of sound.
+        """Embed the sound around each time. Features are never averaged across a change of sound.
 
         Args:
-            window_seconds: how far on either side these windows are averaged.
+            window_seconds: the radius of the averaging, in seconds on either side of each time.
         """
         samples, seconds = waveform.numpy(force=True), times.numpy(force=True)
         shares = sharpen_probabilities(self.ear(samples, seconds), self.ear.table)
@@ -89,13 +89,13 @@ class HeadSpace(PhraseSpace):
     def embed_heard(
         self, shares: np.ndarray, samples: np.ndarray, times: np.ndarray, reach: float | None
     ) -> Tensor:
-        """Embed a sound whose classes are already decided, ``[T, classes]``. The result is on the CPU."""
+        """Embed a sound with known class probabilities ``[T, classes]``, on the CPU. ``reach`` is the averaging radius."""
         features = self.ear.features_at(samples, times, reach or _CONTEXT_SECONDS)
         return self.head(*map(self.head.mean.new_tensor, (features, shares))).cpu()
 
 
-def own_space(name: str, clip: ClipTowers) -> PhraseSpace:
-    """Build the joint space of ``soundini_head`` or ``soundini_audio`` around a loaded CLIP."""
+def builtin_space(name: str, clip: ClipTowers) -> PhraseSpace:
+    """Combine a loaded CLIP with one of the built-in sound encoders, ``soundini_head`` or ``soundini_audio``."""
     if name == SOUND_HEAD:
         return HeadSpace(clip, embedded_ear(), converted_file(name))
     return PhraseSpace(clip, embedded_ear())

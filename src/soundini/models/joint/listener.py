@@ -1,4 +1,4 @@
-"""Classify sounds by the joint space of a user's pack, in place of soundini's own classifier."""
+"""Classify sounds with the sound and image embedding space of a user-trained model pack, instead of soundini's classifier."""
 
 import numpy as np
 import torch
@@ -8,7 +8,7 @@ from soundini.models.joint.protocol import JointSpace, NamesSounds
 
 
 class JointListener:
-    """A :class:`soundini.sound.hearing.listener.Listener` that embeds the sound and names the embeddings."""
+    """A :class:`soundini.sound.hearing.listener.Listener` that embeds the sound and returns class probabilities."""
 
     def __init__(self, joint: JointSpace) -> None:
         assert isinstance(joint, NamesSounds)

@@ -28,17 +28,17 @@ ARTWORKS = (
     "a drawing",
 )
 MEAN_PHOTOGRAPH = Path(__file__).with_name("mean_photograph.safetensors")
-"""What the embeddings of all photographs have in common. ``bench/mean_photograph.py`` writes it."""
-_CAPTION_REMOVED = 0.8
-"""Fraction of the mean phrase that is removed from a target. That direction means "a caption", which no image can show."""
+"""The mean CLIP embedding of photographs. ``bench/mean_photograph.py`` writes it."""
+_CAPTION_REMOVAL = 0.8
+"""Fraction of a target's component along the mean caption that is removed. No image can match that direction."""
 _MIN_PHOTOGRAPH_COSINE = 0.42
-"""Least cosine between a target and the mean photograph. Text embeddings have half of it."""
+"""An embedding is moved towards the mean photograph until their cosine reaches this. Text embeddings start at about half."""
 _REALISM_WEIGHT = 0.5
 """Weight of the direction from artworks to photographs in a target."""
 _INVERSE_TEMPERATURE = 25.0
 """Inverse temperature of the softmax over the phrases."""
 _DISTINCT_LENGTH = 0.75
-"""Length of what is distinct in a phrase of the table, relative to what is common."""
+"""Typical norm of the distinct part of a phrase's embedding, relative to the norm of the shared part."""
 HUES = ("grey", "red", "orange", "yellow", "green", "turquoise", "blue", "purple", "brown")
 _CACHED_TEXTS = 64
 BOLT = "forked lightning, a long thin jagged bolt"
@@ -49,7 +49,7 @@ class Looks:
     """Embeds phrases in a joint space, and compares embeddings by their distinct parts."""
 
     def __init__(self, space: EmbedsText) -> None:
-        self._embedded = lru_cache(_CACHED_TEXTS)(lambda *texts: space.embed_text(texts).cpu())
+        self._embed = lru_cache(_CACHED_TEXTS)(lambda *texts: space.embed_text(texts).cpu())
         phrases = [(i, text) for i, look in enumerate(LOOKS.values()) for text in look.phrases]
         embeds = self.embed_captions(text for _, text in phrases)
         photographs, artworks = (space.embed_text(t).cpu().mean(0) for t in (PHOTOGRAPHS, ARTWORKS))
@@ -62,29 +62,29 @@ class Looks:
         self._members = F.one_hot(torch.tensor([i for i, _ in phrases])).float()
 
     def embed_words(self, words: str) -> Tensor:
-        """Embed a description in several wordings, ``[D]``."""
-        embeds = self._embedded(*(template.format(words) for template in TEMPLATES))
+        """Return the mean embedding of a description over the prompt ``TEMPLATES``, ``[D]``."""
+        embeds = self._embed(*(template.format(words) for template in TEMPLATES))
         return F.normalize(embeds.mean(0), dim=0)
 
     def targets(self, embeds: Tensor) -> Tensor:
         """Turn embeddings ``[T, D]`` of sounds or words into targets that lead to photographs rather than paintings."""
-        caption = _CAPTION_REMOVED * (embeds @ self._caption)[:, None] * self._caption
+        caption = _CAPTION_REMOVAL * (embeds @ self._caption)[:, None] * self._caption
         missing = (_MIN_PHOTOGRAPH_COSINE - embeds @ self._photograph).clamp(min=0)
         photograph = missing[:, None] * self._photograph
         return F.normalize(embeds - caption + photograph + _REALISM_WEIGHT * self._realism, dim=-1)
 
     def direction(self, towards: Iterable[str], away: Iterable[str]) -> Tensor:
-        """Return the unit vector that leads from some captions to others, ``[D]``."""
-        return self.distinct(self._embedded(*towards).mean(0) - self._embedded(*away).mean(0))
+        """Return the unit vector from the mean of the captions ``away`` to the mean of the captions ``towards``, ``[D]``."""
+        return self.distinct(self._embed(*towards).mean(0) - self._embed(*away).mean(0))
 
     def colourless(self, direction: Tensor) -> Tensor:
-        """Remove from a direction what tells one colour from another."""
+        """Project the subspace of hues out of a direction, so that it does not favour any colour."""
         hues = self.embed_captions(f"something {name}" for name in HUES)
         span = torch.linalg.qr((hues[1:] - hues[0]).T).Q
         return F.normalize(direction - direction @ span @ span.T, dim=-1)
 
     def likeness(self, embeds: Tensor, phrases: Iterable[str]) -> Tensor:
-        """Return the cosines of embeddings ``[T, D]`` with phrases, apart from what all have in common, ``[T, phrases]``."""
+        """Return the cosines between the distinct parts of embeddings ``[T, D]`` and of phrases, ``[T, phrases]``."""
         return self.mutual_likeness(embeds, self.embed_captions(phrases))
 
     def mutual_likeness(self, embeds: Tensor, others: Tensor) -> Tensor:
@@ -92,17 +92,17 @@ class Looks:
         return self.distinct(embeds) @ self.distinct(others).T
 
     def nearest(self, embeds: Tensor) -> np.ndarray:
-        """Return the share of each of :data:`~soundini.sound.hearing.looks.LOOKS` in embeddings ``[T, D]``."""
+        """Classify embeddings ``[T, D]``, and return the probability of each of :data:`~soundini.sound.hearing.looks.LOOKS`."""
         likeness = self.distinct(embeds) @ self._phrases.T
         return (torch.softmax(_INVERSE_TEMPERATURE * likeness, -1) @ self._members).numpy()
 
     def embed_captions(self, phrases: Iterable[str]) -> Tensor:
-        return self._embedded(*(TEMPLATES[0].format(text) for text in phrases))
+        return self._embed(*(TEMPLATES[0].format(text) for text in phrases))
 
     def as_captions(self, embeds: Tensor) -> Tensor:
-        """Give the embeddings of our sound encoder what all captions have in common, so that both mix and guide alike."""
+        """Add the mean caption to the distinct part of sound embeddings, so that they mix and guide like text embeddings."""
         return F.normalize(self._caption + _DISTINCT_LENGTH * self.distinct(embeds), dim=-1)
 
     def distinct(self, embeds: Tensor) -> Tensor:
-        """Remove what all captions and all photographs have in common."""
+        """Project out the directions that all captions and photographs share, and normalise the rest."""
         return F.normalize(embeds - embeds @ self._common @ self._common.T, dim=-1)

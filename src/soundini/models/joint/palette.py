@@ -1,4 +1,4 @@
-"""Estimate the colour of what a frame is to show, by comparing its CLIP target with phrases that name colours.
+"""Estimate the colour of each frame's effect, by comparing its *target* (the CLIP embedding that guides it) with colour phrases.
 
 Sampling starts from this colour, because guidance alone leaves a surface grey.
 """
@@ -45,15 +45,15 @@ _INVERSE_TEMPERATURE = 25.0
 """Inverse temperature of the softmax over these phrases."""
 COLD = ("ocean waves", "a river", "a waterfall", "water", "rain", "storm clouds", "snow", "fog")
 _COLD_COSINE = 0.22
-"""Cosine with the nearest of ``COLD`` above which a target has no embers. A flood has 0.29, and poppies 0.03."""
+"""Minimum cosine with a ``COLD`` phrase for a target to get no glowing embers. A flood scores 0.29, and poppies 0.03."""
 
 
 @dataclass(frozen=True, eq=False)
 class Palette:
-    """The colour of what each of ``T`` frames is to show.
+    """The starting colour of the effect in each of ``T`` frames.
 
     Args:
-        colours: in [-1, 1], ``[T, 3]``.
+        colours: RGB in [-1, 1], ``[T, 3]``.
         is_cold: whether the target is water or weather, in which nothing glows, ``[T]``.
     """
 
@@ -62,13 +62,13 @@ class Palette:
 
     @classmethod
     def of(cls, looks: Looks, embeds: Tensor) -> Palette:
-        shares = torch.softmax(_INVERSE_TEMPERATURE * looks.likeness(embeds, COLOURS), 1)
-        colours = 2 * shares @ torch.tensor(list(COLOURS.values())) - 1
+        weights = torch.softmax(_INVERSE_TEMPERATURE * looks.likeness(embeds, COLOURS), 1)
+        colours = 2 * weights @ torch.tensor(list(COLOURS.values())) - 1
         return cls(colours, looks.likeness(embeds, COLD).amax(1) > _COLD_COSINE)
 
     @classmethod
     def plain(cls, looks: Sequence[Look]) -> Palette:
-        """Tell only fire, water and sky apart, for an encoder that reads no words."""
+        """Make a fallback palette for an encoder without text input: fixed colours for fire, water and sky, else grey."""
         by_part = {"water": "ocean waves", "sky": "storm clouds"}
         places = (next(filter(None, map(by_part.get, x.parts)), "something grey") for x in looks)
         names = ["something orange" if blazes(x) else n for x, n in zip(looks, places, strict=True)]

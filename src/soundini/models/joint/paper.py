@@ -42,7 +42,7 @@ class ClipTowers(nn.Module):
 
     Args:
         state: OpenAI's weights by their published names. The sizes are read from their shapes.
-        file: where the weights were read. With it, embedded texts are stored, and a tower is built only when it is needed.
+        file: the file that ``state`` came from. If given, text embeddings are cached on disk, and the towers are built lazily.
 
     Attributes:
         image_size: side in pixels of the images.
@@ -102,8 +102,8 @@ class ClipTowers(nn.Module):
     @torch.inference_mode(False)
     def rounded(self) -> RoundedTower:
         """The image tower in bfloat16, on a CPU."""
-        is_read = self._reads_anew
-        tower = self._read(image_tower, "visual.") if is_read else deepcopy(self.network.visual)
+        reloads = self._reloads_towers
+        tower = self._read(image_tower, "visual.") if reloads else deepcopy(self.network.visual)
         return RoundedTower(tower, self.image_size, self.mean, self.std)
 
     @torch.no_grad()
@@ -112,19 +112,19 @@ class ClipTowers(nn.Module):
         if self._file is None:
             return self._embed_text(texts)
         stored = StoredResults(self._hash, self.device, self.mean.dtype)
-        # A caller's autocast would round what is stored.
+        # A caller's autocast would lower the precision of the cached embeddings.
         with torch.autocast(self.device.type, enabled=False):
             embeds = stored.once([*texts], lambda: self._embed_text(texts).numpy(force=True))
         return torch.tensor(embeds, device=self.device)
 
     def _embed_text(self, texts: Sequence[str]) -> Tensor:
         # ClipSpace.offload may have moved the text tower to the CPU.
-        tower = self._read(TextTower) if self._reads_anew else self.network.to(self.device)
+        tower = self._read(TextTower) if self._reloads_towers else self.network.to(self.device)
         return F.normalize(tower.encode_text(_tokenizer()(list(texts))).float(), dim=-1)
 
     @property
-    def _reads_anew(self) -> bool:
-        """Whether a tower that is used only once maps the file again, so that its weights leave memory with it."""
+    def _reloads_towers(self) -> bool:
+        """Whether a tower that is used only once is loaded from the file again, so that its memory is freed after use."""
         return self._file is not None and self.mean.is_cpu and self.mean.dtype == torch.float32
 
     def _read[T: nn.Module](self, kind: Callable[[ClipConfig], T], prefix: str = "") -> T:
@@ -140,7 +140,7 @@ class ClipTowers(nn.Module):
     def _build[T: nn.Module](
         self, kind: Callable[[ClipConfig], T], state: Mapping[str, Tensor]
     ) -> T:
-        """Build CLIP or one of its towers from the weights that it has names for."""
+        """Build CLIP or one of its towers from the matching keys of ``state``. Other keys are ignored."""
         with without_weights():
             network = kind(self._config)
         needed = network.state_dict().keys() & state.keys()
@@ -336,8 +336,8 @@ _STRIDE = (16, 24)
 def kaldi_filter_bank(waveform: Tensor) -> Tensor:
     """Compute log mel energies like Kaldi.
 
-    Frames are whole and have a Hann window. Dither and energy are off. The mean of each frame is subtracted, then the frame is
-    pre-emphasised and windowed. Its power spectrum is summed by triangular filters on the mel scale 1127 ln(1 + f / 700).
+    Incomplete frames are dropped. Dither and energy are off. The mean of each frame is subtracted, then the frame is
+    pre-emphasised and Hann-windowed. Its power spectrum is summed by triangular filters on the mel scale 1127 ln(1 + f / 700).
     Energies are clamped to float32's epsilon. A waveform that is shorter than a frame is padded with zeros.
 
     Shape:
@@ -421,11 +421,11 @@ _ENCODERS = {
     "wav2clip_audio": (Wav2ClipSoundEncoder, WAV2CLIP_FRONT_END),
 }
 
-_WINDOWS_AT_ONCE = 16
+_BATCH_SIZE = 16
 
 
 class ClipSpace(nn.Module):
-    """CLIP's towers for images and texts. A subclass adds the sound."""
+    """CLIP's towers for images and texts. A subclass adds the sound encoder."""
 
     def __init__(self, clip: ClipTowers) -> None:
         super().__init__()
@@ -440,7 +440,7 @@ class ClipSpace(nn.Module):
         return self.clip.embed_text(texts)
 
     def offloadable(self) -> list[nn.Module]:
-        """List the networks that no step of sampling needs."""
+        """List the networks that can move to the CPU, because the sampling steps do not need them."""
         return [part for name, part in self.clip.network.named_children() if name != "visual"]
 
     def offload(self) -> None:
@@ -493,7 +493,7 @@ class PaperJointSpace(ClipSpace):
             length = max(round(window_seconds * rate), 1)
         embeds = [
             self.sound_encoder(sliding_windows(columns, centres, length))
-            for centres in ((times - front.first_column) * rate).split(_WINDOWS_AT_ONCE)
+            for centres in ((times - front.first_column) * rate).split(_BATCH_SIZE)
         ]
         return F.normalize(torch.cat(embeds), dim=-1).to(waveform.device)
 

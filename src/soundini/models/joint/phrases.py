@@ -18,15 +18,15 @@ from soundini.sound.hearing.listener import NO_EFFECT
 from soundini.sound.hearing.table import SoundClass
 
 _SHARE_EXPONENT = 4
-"""Exponent of the shares of classes. A mixture of many phrases shows none of them."""
+"""Exponent that sharpens the class probabilities, because guidance by a mixture of many phrases shows none of them clearly."""
 _MIN_SHARE = 0.05
-"""Fraction of the largest share below which a class is left out."""
+"""Minimum sharpened probability of a class, relative to the top class. Weaker classes are dropped."""
 _FURTHER_PHRASE_WEIGHT = 0.2
-"""Weight of each further phrase of a class, beside its first."""
+"""Weight of each additional phrase of a class, relative to its first phrase."""
 
 
 def sharpen_probabilities(shares: np.ndarray, table: Mapping[str, SoundClass]) -> np.ndarray:
-    """Sharpen the shares of classes, ``[T, classes]``. Speech and silence only count where nothing else is heard."""
+    """Sharpen the shares of classes, ``[T, classes]``. Speech and silence win only if nothing else is heard."""
     weights = [1e-2 if row.effect == NO_EFFECT else 1.0 for row in table.values()]
     sharp = (shares * weights / shares.max(1, keepdims=True)) ** _SHARE_EXPONENT
     sharp *= sharp >= _MIN_SHARE * sharp.max(1, keepdims=True)
@@ -34,13 +34,13 @@ def sharpen_probabilities(shares: np.ndarray, table: Mapping[str, SoundClass]) -
 
 
 def embed_phrases(space: EmbedsText, phrases: Sequence[str]) -> Tensor:
-    """Mix the phrases of one class, ``[dim]``, on the CPU."""
+    """Return the weighted mean embedding of one class's phrases, ``[dim]``, on the CPU."""
     embeds = space.embed_text([f"a photo of {phrase}" for phrase in phrases]).cpu()
     return F.normalize(embeds[0] + _FURTHER_PHRASE_WEIGHT * embeds[1:].sum(0), dim=0)
 
 
 class PhraseSpace(ClipSpace):
-    """CLIP's towers, with the ear as the sound encoder."""
+    """CLIP's image and text encoders, with the ear as the sound encoder."""
 
     def __init__(self, clip: ClipTowers, ear: Ear) -> None:
         super().__init__(clip)
@@ -55,7 +55,7 @@ class PhraseSpace(ClipSpace):
         return self.embed_classes(shares, self.ear.table).to(waveform.device)
 
     def embed_classes(self, shares: np.ndarray, table: Mapping[str, SoundClass]) -> Tensor:
-        """Mix the phrases of the classes of a table: ``[T, classes]`` -> ``[T, dim]``, on the CPU."""
+        """Mix the classes' phrase embeddings by their probabilities: ``[T, classes]`` -> ``[T, dim]``, on the CPU."""
         shares = sharpen_probabilities(shares, table)
         mixed = torch.zeros(len(shares), self.dim)
         for column, row in zip(shares.T, table.values(), strict=True):

@@ -1,4 +1,4 @@
-"""Summarise a stretch of sound as one vector, which the sound head of a user's pack classifies (see ``embedded.py``).
+"""Pool a stretch of sound into one feature vector, the input of the sound classifier of user-trained packs (``embedded.py``).
 
 The vector holds statistics of the sound network's features, of the levels in a few bands, and of the sound's texture.
 A *step* is eight columns of the spectrogram, or 0.19 s.
@@ -33,7 +33,7 @@ TEXTURE_FEATURES = (4 + len(MODULATION_LAGS)) * TEXTURE_BANDS + len(_PAIRS[0])
 """Length of the output of :func:`sound_texture`."""
 
 _COMPRESSION_EXPONENT = 0.3
-"""Compresses envelopes about as much as human hearing."""
+"""Power-law compression of the envelopes, which approximates human hearing."""
 
 _MIN_POWER = 1e-9
 
@@ -41,7 +41,7 @@ _FLOOR_POWER = 1e-8
 """Added to the mel power, so that the lowest level is -80 dB."""
 
 _BATCH_SIZE = 32
-"""Number of contexts that are pooled together."""
+"""Number of windows that are pooled in one batch."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -106,9 +106,9 @@ def _mean_square_change(values: np.ndarray, lag: int) -> np.ndarray:
 
 
 def level_statistics(levels: np.ndarray) -> np.ndarray:
-    """Describe how the level of each band varies.
+    """Compute statistics of how the level of each band varies over time.
 
-    The statistics are its deviation, maximum minus median, median minus minimum, the root mean square change over each of
+    They are the standard deviation, maximum minus median, median minus minimum, the root mean square change over each of
     :data:`LAGS`, and the band's share of the power. If the sound is too short for a lag, the change is sqrt(2) times the
     deviation, as for independent levels.
 
@@ -198,14 +198,14 @@ def pool_around(
 ) -> Iterator[np.ndarray]:
     """Pool the ``length`` steps around each step, and yield batches ``[B, F]`` in the order of the steps.
 
-    A context that would extend beyond its segment is moved inside, and only shortened if it does not fit.
+    A window that would extend beyond its segment is shifted inside, and only shortened if it does not fit.
 
     Args:
         segments: first step of each segment, beginning with 0.
     """
     for start, stop in pairwise([*segments, len(steps)]):
         count = min(length, stop - start)
-        firsts = (np.arange(start, stop) - length // 2).clip(start, stop - count)
-        for at in range(0, len(firsts), _BATCH_SIZE):
-            distinct, rows = np.unique(firsts[at : at + _BATCH_SIZE], return_inverse=True)
+        begins = (np.arange(start, stop) - length // 2).clip(start, stop - count)
+        for offset in range(0, len(begins), _BATCH_SIZE):
+            distinct, rows = np.unique(begins[offset : offset + _BATCH_SIZE], return_inverse=True)
             yield pool_steps(steps.parts(distinct.tolist(), count))[rows]

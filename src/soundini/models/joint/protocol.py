@@ -1,6 +1,6 @@
-"""The interfaces of a *joint space*: encoders that embed sounds and images so that the cosine says how well they match.
+"""The interfaces of a *joint space*: encoders that embed sounds and images so that their cosine measures how well they match.
 
-Every sound encoder implements :class:`JointSpace`, also one that a user brings. The other protocols are optional abilities.
+Every sound encoder implements :class:`JointSpace`, including a user's own. The other protocols are optional capabilities.
 """
 
 from __future__ import annotations  # so that inspect.signature works without importing torch
@@ -69,7 +69,7 @@ class KnowsSoundClasses(Protocol):
         This is the inverse of :meth:`NamesSounds.name_sounds`, except for very small shares.
 
         Args:
-            shares: share of each class, in the order of :attr:`sound_classes`. Each row adds up to 1.
+            shares: probability of each class, in the order of :attr:`sound_classes`. Each row adds up to 1.
 
         Shape:
             ``shares``: ``[N, classes]``; returns ``[N, dim]`` of unit length.

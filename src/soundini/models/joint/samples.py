@@ -1,4 +1,4 @@
-"""Call the sound encoder of any joint space with NumPy arrays, on whichever device its weights are."""
+"""Call any sound encoder (a ``JointSpace``) with NumPy arrays, on whichever device its weights are."""
 
 from itertools import chain
 
@@ -14,9 +14,9 @@ def embed_samples(
     joint: JointSpace, waveform: np.ndarray, times: np.ndarray, window: float | None
 ) -> Tensor:
     """Call ``embed_sound`` on the encoder's device, and return ``[T, D]`` on the CPU."""
-    samples, moments = torch.from_numpy(waveform), torch.from_numpy(times)
+    samples, seconds = torch.from_numpy(waveform), torch.from_numpy(times)
     if isinstance(joint, nn.Module) and not isinstance(joint, OffloadsTowers):
         device = next(chain(joint.parameters(), joint.buffers()), samples).device
-        dtype = moments.dtype if device.type == "cpu" else samples.dtype
-        samples, moments = samples.to(device), moments.to(device, dtype)
-    return joint.embed_sound(samples, moments, window).cpu()
+        dtype = seconds.dtype if device.type == "cpu" else samples.dtype
+        samples, seconds = samples.to(device), seconds.to(device, dtype)
+    return joint.embed_sound(samples, seconds, window).cpu()

@@ -1,4 +1,4 @@
-"""The inputs of the published sound encoders: spectrograms as tensors, and the window of one around each frame."""
+"""The inputs of the published sound encoders: spectrograms as tensors, and a window of the spectrogram for each video frame."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -66,8 +66,8 @@ WINDOW_COLUMNS = 864
 REFERENCE_DB = 25.0
 """Level that maps to 1.
 
-The loudest bin of a recording of an effect has 23 dB (median of 60 recordings, quartiles 16 and 27 dB). That of a full-scale sine
-of 1 kHz has 39 dB.
+The loudest bin of a typical sound effect is at 23 dB (median of 60 recordings, quartiles 16 and 27 dB). A full-scale sine of
+1 kHz reaches 39 dB.
 """
 
 _RANGE_DB = 80.0

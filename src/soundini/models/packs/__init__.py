@@ -9,6 +9,6 @@ if TYPE_CHECKING:
 
 
 def with_prior(pack: Pack) -> ModelPack:
-    """Return a pack as one that samples. It must have its prior."""
+    """Narrow the type of a pack to ``ModelPack``. The pack must have a prior."""
     assert pack.has_prior
     return cast("ModelPack", pack)

@@ -25,7 +25,7 @@ class _TinyTower(nn.Linear):
 
 @torch.no_grad()
 def _respond_to_loudness(network: SoundNetwork, head: SoundHead) -> None:
-    """Give a random sound tower no biases and larger weights, and let its head use only the mean features."""
+    """Make a random sound encoder respond to loudness: zero its biases, scale up its weights, and use only the mean features."""
     for conv in network.convs:
         assert isinstance(conv, nn.Conv2d)
         assert conv.bias is not None
@@ -40,7 +40,7 @@ def debug_pack(device: torch.device | str = "cpu") -> ModelPack:
         unet = SlimUNet((16, 16), (1, 1), channels=3)
         for layer in unet.modules():
             if isinstance(layer, nn.Conv2d):
-                layer.reset_parameters()  # some begin at zero, and would predict nothing
+                layer.reset_parameters()  # some are initialised to zero, and would output 0
         network = SoundNetwork((4, 4, 8, 16))
         image_tower = _TinyTower(3 * 8 * 8, _EMBEDDING_LENGTH)
         head = SoundHead(len(DEBUG_CLASSES), network.width)

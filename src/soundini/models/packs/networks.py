@@ -1,7 +1,7 @@
-"""Load the networks of a pack, which is one of the paper's or a user's folder.
+"""Load the networks of a *pack*, the set of models for an edit: one of the paper's named packs, or a user's folder.
 
-The *encoders* (the joint space of images and sounds, and optical flow) are loaded first, because measuring needs only them. The
-*prior*, which is the diffusion model, is then added: the pack's own, or another one that the user names.
+The *encoders* (the joint space of images and sounds, and optical flow) are loaded first, because the metrics need only them.
+The *prior*, which is the diffusion model, is then added: the pack's own, or a third-party model that the user chooses.
 """
 
 from dataclasses import fields, replace
@@ -23,7 +23,7 @@ from soundini.models.hub import (
     is_hub_name,
     weights_in,
 )
-from soundini.models.joint.head import own_space
+from soundini.models.joint.head import builtin_space
 from soundini.models.joint.paper import ClipTowers, PaperJointSpace
 from soundini.models.pack import JOINT, Pack, find_pack
 from soundini.models.packs.pack import Encoders, ModelPack, check_sound_encoder
@@ -48,7 +48,7 @@ _RAFT_ITERATIONS = 20  # as in the paper
 def add_prior(
     encoders: Encoders, name: str | Path, device: torch.device | str, dtype: torch.dtype | None
 ) -> ModelPack:
-    """Load the U-Net of the pack whose encoders these are."""
+    """Load a pack's own prior, and combine it with the pack's encoders."""
     if isinstance(encoders, ModelPack):
         return encoders
     if str(name) == SMALL_PACK:
@@ -73,7 +73,7 @@ def add_prior(
 
 
 def is_prior(name: str | Path) -> bool:
-    """Return whether a name is of no pack, but of a model on the Hub or of a folder with Stable Diffusion."""
+    """Return whether a name refers to a model on the Hub or to a Stable Diffusion folder, rather than to a pack."""
     if not Path(name).is_dir():
         return is_hub_name(str(name))
     return (Path(name) / "vae").is_dir()
@@ -82,7 +82,7 @@ def is_prior(name: str | Path) -> bool:
 def with_own_prior(
     encoders: Encoders, name: str, device: torch.device, dtype: torch.dtype | None
 ) -> ModelPack:
-    """Join encoders and somebody else's prior, after which the pack is named.
+    """Combine encoders with a third-party prior. The resulting pack takes the prior's name.
 
     Args:
         name: a folder, or a model that was downloaded from the Hub.
@@ -124,16 +124,16 @@ def load_encoders(
         check_sound_encoder(name, sound_encoder)
         return debug_pack(device)
     folder = find_pack(name)
-    of_folder = {"name": read_config(folder)["name"], "folder": folder, "perceptual_folder": folder}
+    overrides = {"name": read_config(folder)["name"], "folder": folder, "perceptual_folder": folder}
     if not (folder / JOINT).is_dir():
         clip = _paper_encoders(SMALL_PACK, device, "dis", sound_encoder)
         weights = clip.weight_files() | Pack("", folder).weight_files()
-        return replace(clip, **of_folder, flow=load_flow(flow, folder, device), weights=weights)
+        return replace(clip, **overrides, flow=load_flow(flow, folder, device), weights=weights)
     from soundini.models.joint.embedded import EmbeddedJointSpace
 
     check_sound_encoder(name, sound_encoder)
     joint = EmbeddedJointSpace.from_folder(folder / JOINT).to(device)
-    return Encoders(**of_folder, joint=joint, flow=load_flow(flow, folder, device))
+    return Encoders(**overrides, joint=joint, flow=load_flow(flow, folder, device))
 
 
 def _paper_encoders(
@@ -141,11 +141,11 @@ def _paper_encoders(
 ) -> Encoders:
     weights = paper_weights(name, sound=None if sound_encoder == "auto" else sound_encoder)
     clip, sound, *_ = (path for kind, path in weights.items() if kind not in UNETS.values())
-    if ours := weights.keys() & OWN_ENCODERS:
-        (sound_encoder,) = ours
-        # On a GPU, CLIP has to be loaded when the free memory is measured.
+    if builtin := weights.keys() & OWN_ENCODERS:
+        (sound_encoder,) = builtin
+        # On a GPU, CLIP must already be loaded when the free memory is measured.
         lazy = name == SMALL_PACK and torch.device(device).type == "cpu"
-        joint = own_space(sound_encoder, ClipTowers.from_folder(clip.parent, lazy=lazy))
+        joint = builtin_space(sound_encoder, ClipTowers.from_folder(clip.parent, lazy=lazy))
     else:
         joint = PaperJointSpace.from_folders(clip.parent, sound.parent)
         sound_encoder = joint.sound_name

@@ -1,4 +1,4 @@
-"""A *pack* with its networks loaded: all that sampling needs.
+"""A loaded *pack*: the set of networks that diffusion sampling needs for an edit.
 
 The *joint space* embeds images and sounds so that they can be compared, usually by CLIP. The *prior* is the diffusion model.
 """
@@ -16,7 +16,7 @@ from soundini.method.encoder import EmbedsImages
 from soundini.method.flow import FlowEstimator
 from soundini.method.prior import Prior
 from soundini.models.config import SLIM_FILE
-from soundini.models.joint.head import own_space
+from soundini.models.joint.head import builtin_space
 from soundini.models.joint.listener import JointListener
 from soundini.models.joint.looks import Looks
 from soundini.models.joint.paper import ClipSpace, ClipTowers
@@ -32,7 +32,7 @@ from soundini.sound.hearing.listener import Listener
 
 
 class TextureDecoder(Protocol):
-    """Turns latents of some size into tiles."""
+    """Decodes latents of a fixed ``size`` into texture tiles."""
 
     @property
     def size(self) -> tuple[int, int]: ...
@@ -44,7 +44,7 @@ class TextureDecoder(Protocol):
 class Encoders(Pack):
     """A pack without its prior: the joint space of images and sounds, and optical flow.
 
-    This is enough for measuring.
+    This is enough for computing metrics.
 
     Args:
         perceptual_folder: folder that may contain LPIPS weights, or None.
@@ -72,7 +72,7 @@ class Encoders(Pack):
 
     @property
     def text_space(self) -> EmbedsText:
-        """The space in which texts are compared with pictures: the pack's own, or CLIP's."""
+        """The embedding space in which texts are compared with images: the pack's own, or else CLIP's."""
         return self.joint if isinstance(self.joint, EmbedsText) else load_clip(clip_file())
 
     def with_sound_encoder(self, name: str) -> Self:
@@ -83,7 +83,7 @@ class Encoders(Pack):
             weights = self.weight_files() | {name: converted_file(name)}
             weights.pop(self.sound_encoder, None)
             self._variants[name] = replace(
-                self, joint=own_space(name, joint.clip), sound_encoder=name, weights=weights
+                self, joint=builtin_space(name, joint.clip), sound_encoder=name, weights=weights
             )
         return self._variants[name]
 
@@ -107,9 +107,9 @@ class ModelPack(Encoders):
 
     Args:
         denoiser: the diffusion prior.
-        decoder: turns what the prior samples into materials, or None if it samples frames.
-        has_objects: whether a program has put in networks that no weight file describes.
-        advice: the changes that somebody else's prior makes to the settings, or None for the pack's own prior.
+        decoder: decodes the prior's samples into material textures, or None if the prior samples frames.
+        has_objects: whether some networks were passed in as Python objects, so that no weight file identifies them.
+        advice: the settings that a third-party prior overrides, or None for the pack's own prior.
     """
 
     denoiser: Prior = field(kw_only=True)
@@ -119,7 +119,7 @@ class ModelPack(Encoders):
 
     @property
     def has_looks(self) -> bool:
-        """Whether its encoder is CLIP, for whose space :attr:`looks` is made."""
+        """Whether the joint space is CLIP's, which :attr:`looks` requires."""
         return isinstance(self.joint, ClipSpace)
 
     @property
@@ -128,18 +128,18 @@ class ModelPack(Encoders):
 
     @property
     def rounds_guidance(self) -> bool:
-        """Whether CLIP computes in bfloat16, as the prior does. On a CPU, it would take most of a step otherwise."""
-        is_rounded = self.device.type == "cpu" and precision_of(self.denoiser) == torch.bfloat16
-        return is_rounded and self.has_looks and not self.has_objects
+        """Whether guidance runs CLIP in bfloat16, like the prior. On a CPU, CLIP in float32 would take most of each step."""
+        use_bf16 = self.device.type == "cpu" and precision_of(self.denoiser) == torch.bfloat16
+        return use_bf16 and self.has_looks and not self.has_objects
 
     @property
     def image_encoder(self) -> EmbedsImages:
-        """f_v, as guidance runs it."""
+        """The image encoder for guidance (the paper's f_v), in bfloat16 if :attr:`rounds_guidance`."""
         return cast(ClipSpace, self.joint).clip.rounded if self.rounds_guidance else self.joint
 
     @cached_property
     def looks(self) -> Looks:
-        """The kinds of material, in the pack's joint space."""
+        """Turns embeddings into guidance targets, and classifies them by kind of material, such as flames."""
         assert isinstance(self.joint, EmbedsText)
         return Looks(self.joint)
 
@@ -153,7 +153,6 @@ class ModelPack(Encoders):
 
     @property
     def device(self) -> torch.device:
-        """Where the denoiser is."""
         return self.denoiser.device
 
 
@@ -170,12 +169,12 @@ def check_sound_encoder(name: str | Path, sound_encoder: str) -> None:
 
 @lru_cache(maxsize=1)
 def load_clip(file: Path) -> ClipTowers:
-    """Load CLIP on the CPU, for models that read no text themselves."""
+    """Load CLIP on the CPU, for packs without a text encoder."""
     return ClipTowers(read_state(file))
 
 
 def clip_file() -> Path:
-    """Return the weights of the CLIP for texts, or raise a :class:`ModelError` if they are not installed."""
+    """Return the path of CLIP's weights for text guidance, or raise a :class:`ModelError` if they are not installed."""
     path = converted_file(CLIP)
     if not path.is_file():
         raise ModelError(

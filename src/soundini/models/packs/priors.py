@@ -1,4 +1,4 @@
-"""Load a diffusion model that works on pixels: the slim prior, the paper's U-Net (ADM), or any ``UNet2DModel`` of diffusers."""
+"""Load a pixel-space diffusion model: our small *slim prior*, the paper's U-Net (ADM), or any diffusers ``UNet2DModel``."""
 
 from collections.abc import Mapping
 from pathlib import Path
@@ -38,7 +38,7 @@ def load_denoiser(
         folder: a folder with ``unet/`` and ``scheduler/``, or with ``config.json``, ``scheduler_config.json`` and the weights. It
             also has ``condition.safetensors`` if the network takes an embedding.
         config: settings from ``pack.json``: ``unshuffle``, ``clip_xstart``, ``sees_source``.
-        dtype: arithmetic of the network: None for float32, otherwise the type for autocast.
+        dtype: the dtype for autocast, or None to compute in float32.
         half: store the weights in ``dtype`` instead of using autocast. This halves the memory of weights and activations.
     """
     layout = pick_memory_format(torch.device(device))
@@ -104,7 +104,7 @@ def _check_settings(settings: Any) -> None:
 
 def _load_unet(folder: Path, settings: Mapping[str, Any], layout: torch.memory_format) -> nn.Module:
     try:
-        return _copied(load_unet(folder), layout)
+        return _copy_weights(load_unet(folder), layout)
     except OSError, RuntimeError:
         if TIMESTEP_KEY in settings:  # an ADM U-Net, which diffusers may not be able to build
             raise
@@ -121,10 +121,10 @@ def _load_unet(folder: Path, settings: Mapping[str, Any], layout: torch.memory_f
     return unet
 
 
-def _copied(unet: nn.Module, layout: torch.memory_format) -> nn.Module:
+def _copy_weights(unet: nn.Module, layout: torch.memory_format) -> nn.Module:
     """Copy memory-mapped weights as float32.
 
-    The memory format is the best one for the device. A single tensor that is still mapped would keep the whole file in memory.
+    Convolution kernels get the memory format ``layout``. Any tensor that stayed mapped would keep the whole file in memory.
     """
     for parameter in unet.parameters():
         memory_format = layout if parameter.ndim == 4 else torch.contiguous_format

@@ -1,4 +1,4 @@
-"""Load the networks of Stable Diffusion 1 or 2 as a prior. Their classes are fixed here, so a model cannot name code to run."""
+"""Load Stable Diffusion 1 or 2 as the *prior* (diffusion model). The classes are hard-coded, so a model cannot run code."""
 
 from collections.abc import Callable
 from contextlib import suppress
@@ -30,10 +30,10 @@ from soundini.models.hub import (
 from soundini.models.priors.stable import StableDiffusionPrior
 from soundini.models.state_files import loading
 
-_STANDARD_LATENTS = {"latent_channels": 4, "scaling_factor": 0.18215, "cell": 8}
-"""Of Stable Diffusion 1 and 2, for which the tiny decoder was trained."""
+_STANDARD_LATENTS = {"latent_channels": 4, "scaling_factor": 0.18215, "vae_scale": 8}
+"""The latent space of Stable Diffusion 1 and 2. The *tiny decoder* (TAESD), a cheap substitute for the VAE, needs this space."""
 _WORKING_BYTES = {"cpu": 3.0, "gpu": 1.0}
-"""Least bytes that sampling takes for each weight, beside the weight itself."""
+"""Minimum working memory of sampling in bytes per parameter, in addition to the parameter itself."""
 _REMEDY = "fetch it again, or check that it is Stable Diffusion 1 or 2 in the folders of diffusers"
 
 
@@ -42,10 +42,10 @@ def load_stable_diffusion(
 ) -> tuple[StableDiffusionPrior, dict[str, Path]]:
     """Return the prior, and its weight files by name.
 
-    The safety checker stays on the CPU. The text encoder is loaded there for a moment, whenever new phrases are read.
+    The safety checker stays on the CPU. The text encoder is loaded temporarily on the CPU whenever there are new prompts.
 
     Raises:
-        ModelError: it is damaged, or does not fit into the memory.
+        ModelError: the model is damaged, or does not fit in memory.
     """
     parts = parts_of(folder)
     files = {f"{part}/{file.name}": file for part in parts for file in weights_in(folder / part)}
@@ -61,9 +61,9 @@ def load_stable_diffusion(
             _convert_on_use(unet)
         vae = _network(AutoencoderTiny if is_tiny else AutoencoderKL, folder / "vae", dtype)
         tiny = None
-        if (small := _tiny_decoder(vae)) is not None:
-            tiny = _network(AutoencoderTiny, small)
-            files |= {f"{TINY_DECODER}/{file.name}": file for file in weights_in(small)}
+        if (tiny_folder := _tiny_decoder(vae)) is not None:
+            tiny = _network(AutoencoderTiny, tiny_folder)
+            files |= {f"{TINY_DECODER}/{file.name}": file for file in weights_in(tiny_folder)}
         prior = StableDiffusionPrior(
             unet,
             vae,
@@ -96,9 +96,9 @@ def _check_memory(folder: Path, parts: list[str], dtype: torch.dtype, device: to
 
 def _network(kind: Any, folder: Path, dtype: torch.dtype = torch.float32) -> Any:
     """Load a network, and refuse one that lacks weights: the libraries would fill in random ones."""
-    is_of_diffusers = not hasattr(kind, "config_class")
+    is_diffusers = not hasattr(kind, "config_class")
     options = (
-        {"torch_dtype": dtype, "low_cpu_mem_usage": False} if is_of_diffusers else {"dtype": dtype}
+        {"torch_dtype": dtype, "low_cpu_mem_usage": False} if is_diffusers else {"dtype": dtype}
     )
     with quiet_loading(), torch.random.fork_rng(devices=[]):
         network, report = kind.from_pretrained(
@@ -127,8 +127,8 @@ def _convert_on_use(network: nn.Module) -> None:
 
 
 def _tiny_decoder(vae: Any) -> Path | None:
-    """Return the folder of the tiny decoder, if it is downloaded and fits an autoencoder."""
-    config = {**vae.config, "cell": 2 ** (len(vae.config.block_out_channels) - 1)}
+    """Return the folder of the tiny decoder, if it is downloaded and compatible with the VAE's latents."""
+    config = {**vae.config, "vae_scale": 2 ** (len(vae.config.block_out_channels) - 1)}
     if _STANDARD_LATENTS.items() <= config.items():
         with suppress(NotDownloadedError):
             return find_model(TINY_DECODER, DECODERS)
@@ -136,7 +136,7 @@ def _tiny_decoder(vae: Any) -> Path | None:
 
 
 def _embed_prompts(folder: Path, prompts: list[str]) -> Tensor:
-    """Encode prompts one by one, so that none depends on the others to the last bit."""
+    """Encode prompts one by one, so that each result is bit-identical whatever the other prompts are."""
     with loading("a prior", folder, _REMEDY), torch.no_grad():
         tokenizer = CLIPTokenizer.from_pretrained(folder / "tokenizer", local_files_only=True)
         encoder = _network(CLIPTextModel, folder / "text_encoder")

@@ -1,4 +1,4 @@
-"""The paper's prior: the U-Net of OpenAI's guided-diffusion (ADM), built as a ``UNet2DModel`` of diffusers."""
+"""The paper's diffusion model: the U-Net of OpenAI's guided-diffusion (ADM), built as a ``UNet2DModel`` of diffusers."""
 
 import json
 from dataclasses import dataclass, replace
@@ -51,7 +51,7 @@ class AdmConfig:
 
     def settings(self) -> dict[str, Any]:
         """Return the arguments of ``UNet2DModel``, as JSON values."""
-        attended = [level in self.attention_levels for level in range(len(self.widths))]
+        attends = [level in self.attention_levels for level in range(len(self.widths))]
         return {
             "sample_size": self.sample_size,
             "in_channels": self.in_channels,
@@ -59,10 +59,10 @@ class AdmConfig:
             "block_out_channels": list(self.widths),
             "layers_per_block": self.num_res_blocks,
             "down_block_types": [
-                "AttnDownBlock2D" if a else "ResnetDownsampleBlock2D" for a in attended
+                "AttnDownBlock2D" if a else "ResnetDownsampleBlock2D" for a in attends
             ],
             "up_block_types": [
-                "AttnUpBlock2D" if a else "ResnetUpsampleBlock2D" for a in reversed(attended)
+                "AttnUpBlock2D" if a else "ResnetUpsampleBlock2D" for a in reversed(attends)
             ],
             "downsample_type": "resnet",
             "upsample_type": "resnet",

@@ -63,13 +63,13 @@ class ConditionEmbedding(nn.Module):
 class GradientScaler:
     """Scales each frame's gradient inside the network to a maximum of 1, to stay in the range of float16."""
 
-    _size: Tensor
+    _magnitude: Tensor
 
     def enter(self, x: Tensor) -> Tensor:
         """Undo the scaling of the gradient at the network's input."""
         if x.requires_grad and torch.is_grad_enabled():
             x = x.clone()
-            x.register_hook(lambda gradient: gradient * self._size)
+            x.register_hook(lambda gradient: gradient * self._magnitude)
         return x
 
     def leave(self, out: Tensor) -> Tensor:
@@ -79,8 +79,8 @@ class GradientScaler:
         return out
 
     def _scale(self, gradient: Tensor) -> Tensor:
-        self._size = gradient.abs().amax((1, 2, 3), keepdim=True).clamp_min(1e-30)
-        return gradient / self._size
+        self._magnitude = gradient.abs().amax((1, 2, 3), keepdim=True).clamp_min(1e-30)
+        return gradient / self._magnitude
 
 
 class UNetDenoiser(Prior):
@@ -93,7 +93,7 @@ class UNetDenoiser(Prior):
         stride: height and width of frames must be multiples of this.
         autocast: dtype of the network's arithmetic, or None for the dtype of the frames.
         clip_xstart: clamp ``pred_xstart`` to [-1, 1], and adjust ``eps`` to match.
-        sees_source: the network takes the clean source frame and the mask as extra channels, see :meth:`see`.
+        sees_source: whether the network takes the clean source frame and the mask as extra input channels, for inpainting.
 
     Shape:
         ``x``: ``[T, 3, H, W]`` with H, W multiples of ``stride``.
@@ -170,7 +170,7 @@ class UNetDenoiser(Prior):
             t: one timestep for all frames, or one for each.
             condition: class labels (default: random ones from seed 0), or condition vectors for a network that takes
                 embeddings (default: the empty condition).
-            seen: source and mask from :meth:`see`, for a network that sees them (default: withheld).
+            seen: the inpainting input, if ``sees_source``: the source and mask, concatenated by :meth:`see` (default: blank).
 
         Shape:
             ``x``: ``[T, 3, H, W]``; ``condition``: ``[T]`` or ``[T, D]``; ``seen``: ``[T, 4, H, W]``; returns
@@ -179,17 +179,17 @@ class UNetDenoiser(Prior):
         if condition is None or (self.condition is None and self.num_classes is None):
             condition = self._default_condition(x, t)
         dtype = x.dtype
-        weights = next(self.unet.parameters(), x).dtype
-        scaler = GradientScaler() if torch.float16 in (weights, self.autocast) else None
+        weight_dtype = next(self.unet.parameters(), x).dtype
+        scaler = GradientScaler() if torch.float16 in (weight_dtype, self.autocast) else None
         if scaler is not None:
             x = scaler.enter(x)
         if self.sees_source:
-            if seen is None:  # as in training, a grey source and a full mask withhold it
+            if seen is None:  # as in training, "no source" is a grey frame with a full mask
                 seen = self.see(torch.zeros_like(x), torch.ones_like(x[:, :1]))
             x = torch.cat([x, seen.to(x)], 1)
         h = F.pixel_unshuffle(x, self.unshuffle) if self.unshuffle > 1 else x
-        if weights in (torch.bfloat16, torch.float16):
-            h = h.to(weights)
+        if weight_dtype in (torch.bfloat16, torch.float16):
+            h = h.to(weight_dtype)
         h = h.contiguous(memory_format=self.memory_format)
         steps = t if isinstance(t, Tensor) else torch.full((len(x),), t, device=x.device)
         arithmetic = (
@@ -215,5 +215,5 @@ class UNetDenoiser(Prior):
 
 
 def precision_of(prior: Prior) -> torch.dtype:
-    """Return the type in which its network computes."""
+    """Return the dtype in which a prior's network computes."""
     return getattr(prior, "autocast", None) or next(prior.parameters(), torch.empty(0)).dtype

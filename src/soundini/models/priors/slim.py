@@ -20,11 +20,11 @@ _TIMESTEPS = 1000
 _TIME_DIM = 64
 _OCTAVES = 4
 _GAIN = 4.0
-"""Factor on the input of an activation. Without it, the network stays almost linear in training."""
+"""Gain applied before each activation function. Without it, the network stays almost linear in training."""
 _COLOURS = ((1.0, 1.0, 1.0), (1.0, 0.0, -1.0), (1.0, -2.0, 1.0))
 """Brightness and two opponent colours, which hardly correlate in photographs."""
 _POWER_LAWS = ((5e-3, 2.2), (5e-5, 2.8), (1.2e-5, 2.8))
-"""For each of these colours, a and b of its variance a / f^b in photographs, at f cycles per pixel."""
+"""The power spectrum of photographs in each of these colour channels: (a, b) in a / f^b, with f in cycles per pixel."""
 _LOWEST_FREQUENCY = 0.003  # cycles per pixel
 
 
@@ -53,7 +53,7 @@ class _Block(nn.Module):
 
 
 class _Level(nn.Module):
-    """The blocks of one resolution, around all coarser levels."""
+    """One resolution of the U-Net: its encoder blocks, then all coarser levels recursively, then its decoder blocks."""
 
     def __init__(self, widths: Sequence[int], depths: Sequence[int]) -> None:
         super().__init__()
@@ -106,7 +106,7 @@ class SlimUNet(nn.Module):
 class SlimDenoiser(UNetDenoiser):
     """Predicts v on the cosine schedule, by a Wiener filter and the network's correction of it.
 
-    This is the preconditioning of Karras et al. (arXiv 2206.00364), for each frequency apart. The filter stays in float32,
+    This is the preconditioning of Karras et al. (arXiv 2206.00364), applied per frequency. The filter stays in float32,
     whatever the precision of the network.
     """
 
@@ -133,7 +133,7 @@ class SlimDenoiser(UNetDenoiser):
         variance = signal * basis.power + noise
         gain = basis.power / variance
         linear = basis.to_pixels(signal.sqrt() * gain * spectrum)
-        # Each frequency gets unit variance, times the share of it that is not noise.
+        # Whiten each frequency to unit variance, then attenuate the frequencies that are mostly noise.
         relevance = gain / gain[:, :1].mean((2, 3), keepdim=True)
         whitened = basis.to_pixels((relevance / variance).sqrt() * spectrum)
         correction = super().output(torch.cat([0.2 * linear, 2 * whitened], 1), t)
@@ -143,7 +143,7 @@ class SlimDenoiser(UNetDenoiser):
 
 
 class _Basis(NamedTuple):
-    """Orthonormal transforms of colours, rows and columns, and the variance of photographs after all three."""
+    """Orthonormal transforms of colours, rows and columns, and the power spectrum of photographs in that basis."""
 
     colours: Tensor
     vertical: Tensor

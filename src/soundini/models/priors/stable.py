@@ -22,12 +22,12 @@ _CACHED_PROMPTS = 256
 
 
 class StableDiffusionPrior(Prior):
-    """Wraps the networks of a pipeline of diffusers.
+    """Wraps the networks of a diffusers pipeline.
 
     Args:
-        scheduler: its configuration.
-        embed_prompts: texts -> the text encoder's states, ``[len(texts), tokens, D]``.
-        tiny: an ``AutoencoderTiny`` for the same latents, which decodes them for the losses, or None.
+        scheduler: the configuration of the pipeline's scheduler.
+        embed_prompts: maps texts to the text encoder's hidden states, ``[len(texts), tokens, D]``.
+        tiny: an ``AutoencoderTiny`` for the same latents, as a cheap decoder for the guidance losses, or None.
         is_unsafe: the pipeline's safety checker for frames in [-1, 1], or None if it has none.
     """
 
@@ -40,8 +40,8 @@ class StableDiffusionPrior(Prior):
         tiny: Any = None,
         is_unsafe: Callable[[Tensor], bool] | None = None,
     ) -> None:
-        self.cell = 2 ** (len(vae.config.block_out_channels) - 1)
-        stride = self.cell * 2 ** (len(unet.config.block_out_channels) - 1)
+        self.vae_scale = 2 ** (len(vae.config.block_out_channels) - 1)
+        stride = self.vae_scale * 2 ** (len(unet.config.block_out_channels) - 1)
         super().__init__(scheduler, scheduler.get("prediction_type", "epsilon"), stride)
         self.unet, self.vae, self.tiny = unet, vae, tiny
         self.eval().requires_grad_(False)
@@ -52,9 +52,9 @@ class StableDiffusionPrior(Prior):
         self.is_checked = is_unsafe is not None
         self._is_unsafe = is_unsafe
         self._scheduler = scheduler
-        self.autocast = vae.dtype  # of the U-Net's arithmetic too, however its weights are kept
+        self.autocast = vae.dtype  # the U-Net also computes in this dtype, whatever its weights are
         self._embed_prompts = embed_prompts
-        self._empty = embed_prompts([""])[0]
+        self._empty_prompt = embed_prompts([""])[0]
         self._prompts: dict[str, Tensor] = {}
         self._is_compiled = False
 
@@ -68,27 +68,27 @@ class StableDiffusionPrior(Prior):
             self._is_compiled = True
 
     def timesteps(self, steps: int, start: int, last: int = 0) -> list[int]:
-        """Take the end of its scheduler's timesteps, as diffusers does to start from an image.
+        """Return the least noisy ``steps`` of the scheduler's timesteps, as diffusers does for image-to-image.
 
-        In up to four steps, a distilled model visits only its own four, from the one nearest to ``start``.
+        With up to four steps, a distilled model uses only the four timesteps of its training, beginning nearest to ``start``.
         """
         config = dict(self._scheduler)
         is_lcm = config.get("_class_name") == "LCMScheduler"
         scheduler: Any = (LCMScheduler if is_lcm else DDIMScheduler).from_config(config)
-        whole = self.schedule.num_timesteps
+        total = self.schedule.num_timesteps
         if steps <= DISTILLED_STEPS and is_distilled(self.unet.config, config):
             scheduler.set_timesteps(DISTILLED_STEPS)
             trained = scheduler.timesteps.tolist()[
-                -max(1, round(DISTILLED_STEPS * start / whole)) :
+                -max(1, round(DISTILLED_STEPS * start / total)) :
             ]
             count = min(steps, len(trained))
             return sorted(trained[round(i * len(trained) / count)] for i in range(count))
-        most = scheduler.config.original_inference_steps if is_lcm else whole - 1
-        scheduler.set_timesteps(min(round(steps * whole / start), most))
+        max_steps = scheduler.config.original_inference_steps if is_lcm else total - 1
+        scheduler.set_timesteps(min(round(steps * total / start), max_steps))
         return sorted(scheduler.timesteps.tolist())[:steps]
 
     def read(self, phrases: Sequence[Phrases]) -> Tensor:
-        """Mix the embeddings of each frame's prompts by their shares. A frame without any gets the empty prompt."""
+        """Return each frame's text condition: the weighted sum of its prompts' embeddings, or the empty prompt if it has none."""
         if len(self._prompts) > _CACHED_PROMPTS:
             self._prompts.clear()
         if new := sorted({text for shares in phrases for text in shares} - self._prompts.keys()):
@@ -97,16 +97,16 @@ class StableDiffusionPrior(Prior):
         mixed = [
             torch.stack([share * self._prompts[text] for text, share in shares.items()]).sum(0)
             if shares
-            else self._empty
+            else self._empty_prompt
             for shares in phrases
         ]
         return torch.stack(mixed)
 
     def see(self, source: Tensor, mask: Tensor) -> Tensor:
-        """Return the mask and the latents of what lies outside it, as an inpainting model was trained."""
+        """Return the extra input of an inpainting U-Net (``seen``): the mask, and the latents of the source outside the mask."""
         hole = (mask >= 0.5).to(source)
-        around = self.encode(source * (1 - hole))
-        return torch.cat([F.interpolate(hole, around.shape[-2:]), around], 1)
+        context = self.encode(source * (1 - hole))
+        return torch.cat([F.interpolate(hole, context.shape[-2:]), context], 1)
 
     def output(
         self, x: Tensor, t: int, condition: Tensor | None = None, seen: Tensor | None = None
@@ -114,7 +114,7 @@ class StableDiffusionPrior(Prior):
         """Predict with classifier-free guidance, which takes a second pass unless it was distilled into the network."""
         if self.sees_source:
             if seen is None:
-                hole = x.new_ones(len(x), 1, *(self.cell * side for side in x.shape[-2:]))
+                hole = x.new_ones(len(x), 1, *(self.vae_scale * side for side in x.shape[-2:]))
                 seen = self.see(hole.expand(-1, 3, -1, -1), hole)
             x = torch.cat([x, seen], 1)
         scale = None
@@ -128,13 +128,13 @@ class StableDiffusionPrior(Prior):
                 self.autocast, lambda h: self.unet(h, t, states, timestep_cond=scale).sample, x
             )
 
-        empty = self._empty.expand(len(x), -1, -1)
+        empty = self._empty_prompt.expand(len(x), -1, -1)
         if condition is None or scale is not None or self.cfg_scale == 1:
             return predict(empty if condition is None else condition)
         return torch.lerp(predict(empty), predict(condition), self.cfg_scale)
 
     def encode(self, frames: Tensor) -> Tensor:
-        """Take the mean of the encoder's distribution, so that equal frames have equal latents."""
+        """Encode frames as the mean of the VAE's distribution, so that equal frames have equal latents."""
 
         def encoded(frame: Tensor) -> Tensor:
             code = self.vae.encode(frame)
@@ -147,6 +147,7 @@ class StableDiffusionPrior(Prior):
         return _decoded(self.vae, latents)
 
     def sketch(self, latents: Tensor) -> Tensor:
+        """Decode cheaply for the guidance losses, with the tiny decoder if there is one."""
         return _decoded(self.vae if self.tiny is None else self.tiny, latents)
 
     def check(self, frames: Tensor) -> None:
@@ -157,7 +158,7 @@ class StableDiffusionPrior(Prior):
 
 
 def _decoded(autoencoder: Any, latents: Tensor) -> Tensor:
-    """Decode frame by frame: at 512 pixels, one takes more than a gigabyte."""
+    """Decode one frame at a time, because a frame of 512 pixels takes more than a gigabyte."""
     frames = [
         _in_dtype(autoencoder.dtype, lambda z: autoencoder.decode(z).sample, latent)
         for latent in (latents / autoencoder.config.scaling_factor).split(1)
@@ -166,7 +167,7 @@ def _decoded(autoencoder: Any, latents: Tensor) -> Tensor:
 
 
 def _in_dtype(dtype: torch.dtype, network: Callable[[Tensor], Tensor], x: Tensor) -> Tensor:
-    """Run a network in its own dtype, from float32 to float32."""
+    """Run a network in ``dtype``, with float32 input and output."""
     if dtype != torch.float16:
         return network(x.to(dtype)).float()
     scaler = GradientScaler()

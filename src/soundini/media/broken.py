@@ -1,4 +1,4 @@
-"""Refuse the broken files of which FFmpeg would silently read only a part, or put the parts at wrong times.
+"""Refuse broken files that FFmpeg would silently truncate or decode with wrong timestamps.
 
 Nothing is repaired: the error advises to remux the file. Most such files were joined with ``cat``, or were left by a recorder
 that stopped before it had updated the header.
@@ -19,7 +19,7 @@ from soundini.media.containers import BLOCK_BYTES, ByteOrder, boxes, find_chunk,
 from soundini.media.pyav import packets_of
 
 MAX_STEP_BACK_SECONDS = Fraction(1, 2)
-"""Timestamps that go back further than this have started again, as after a join. The decoders refuse such a video."""
+"""Maximum backward jump of timestamps. A larger one means that files were concatenated, and the video is refused."""
 _WAVE64 = b"riff\x2e\x91\xcf\x11\xa5\xd6\x28\xdb"
 _SIGNATURES = (
     rb"RIFF....WAVE",
@@ -36,13 +36,13 @@ _SIGNATURES = (
     rb"nut/multimedia container\0",
     rb"\x30\x26\xb2\x75\x8e\x66\xcf\x11\xa6\xd9\0\xaa\0\x62\xce\x6c",  # Windows Media
 )
-"""First bytes of the formats that FFmpeg cannot follow into a second file."""
+"""Magic bytes of the formats for which FFmpeg reads only the first of several concatenated files."""
 _HEAD_BYTES = 36
 _WAVE64_DATA = b"data\xf3\xac\xd3\x11\x8c\xd1\x00\xc0\x4f\x8e\xdb\x8a"
 _WAVE64_HEADER_BYTES = 24
 """A chunk of Wave64 begins with a name of 16 bytes and a length of 8, which includes both."""
 _PLACEHOLDER_BYTES = 1 << 60
-"""Lengths of 64 bits from here on were written to a pipe."""
+"""A 64-bit length of at least this value is a placeholder, left by a program that wrote to a pipe."""
 _TAG_SIGNATURES = (b"TAG", b"ID3", b"APETAGEX", b"LIST", b"id3 ")
 _MIN_SOUND_BYTES = 1024
 """Fewer bytes than this after the stated end of a sound are ignored."""
@@ -91,7 +91,7 @@ def _error(path: Path, why: Message) -> MediaError:
 
 
 def _is_joined(path: Path, head: bytes) -> bool:
-    """Return whether a second file of the same format begins inside a file."""
+    """Return whether the file is a concatenation of several files of the same format."""
     if head[4:8] == b"ftyp":
         names = [name for name, _, _ in boxes(path)]
         return b"moov" in names and b"ftyp" in names[names.index(b"moov") :]
@@ -119,7 +119,7 @@ def _has_wrong_length(path: Path, head: bytes) -> bool:
     if head[12:16] == b"ds64":  # RF64 states a length of 64 bits here
         length = int.from_bytes(head[28:36], "little")
         return length >= _PLACEHOLDER_BYTES or _has_samples_after(path, begin + length)
-    return length > 0 and _has_samples_after(path, begin + length)  # FFmpeg takes 0 for unknown
+    return length > 0 and _has_samples_after(path, begin + length)  # FFmpeg treats 0 as unknown
 
 
 def _has_wrong_wave64_length(path: Path) -> bool:
@@ -151,7 +151,7 @@ def _has_samples_after(path: Path, end: int, order: ByteOrder = "little") -> boo
 
 
 def _is_untimed_gif(path: Path, head: bytes) -> bool:
-    """Return whether an animated GIF has no extension block before its first image. FFmpeg takes it for a still image."""
+    """Return whether an animated GIF has no extension block before its first image. FFmpeg reads it as a still image."""
     if not head.startswith((b"GIF87a", b"GIF89a")) or len(head) < _HEAD_BYTES:
         return False
     palette_bytes = 3 << (head[10] & 7) + 1 if head[10] & 0x80 else 0

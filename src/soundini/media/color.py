@@ -17,7 +17,7 @@ from soundini.base.pixels import grey, strips
 # Code points of ITU-T H.273, which FFmpeg's enums repeat.
 UNSPECIFIED = 2
 UNTAGGED = (0, UNSPECIFIED)
-"""Codes that name no primaries and no transfer."""
+"""Codes that leave the primaries or the transfer function unspecified."""
 BT709 = 1
 LIMITED_RANGE = 1
 FULL_RANGE = 2
@@ -26,10 +26,10 @@ HLG = 18
 """Transfers of HDR video: SMPTE ST 2084 and ARIB STD-B67."""
 _HDR_TRANSFERS = {14: "BT.2020", 15: "BT.2020", PQ: "PQ (SMPTE 2084)", HLG: "HLG (ARIB STD-B67)"}
 BT2020 = 9
-"""Code both of the primaries and of the YUV matrix with non-constant luminance."""
+"""Code of the BT.2020 primaries, and also of its YUV matrix with non-constant luminance."""
 
 COMMON = "yuv420p"
-"""The pixel format that everything plays."""
+"""The pixel format that every player supports."""
 PLANAR_RGB = "gbrp"
 """Red, green and blue with eight bits each, which H.264 can hold too."""
 PLANAR_EQUIVALENTS = {
@@ -56,7 +56,7 @@ EXACT_SCALING = (
 
 @dataclass(frozen=True)
 class ColorTags:
-    """The meaning of a video's samples as colours, in code points of ITU-T H.273.
+    """A video's colour metadata, in code points of ITU-T H.273.
 
     Attributes:
         range: 0 unspecified, 1 limited (16..235), 2 full (0..255).
@@ -85,7 +85,7 @@ class ColorTags:
     def for_yuv(self) -> ColorTags:
         """Return these tags for a YUV file: an RGB source gets BT.709, limited range.
 
-        If the source does not name its primaries or its transfer, BT.709 is named, because players would guess.
+        Unspecified primaries or transfer are tagged as BT.709, because players would guess.
         """
         if self.space != 0:
             return self
@@ -123,10 +123,10 @@ class ColorConverter:
         """Convert one decoded frame to ``uint8 [H, W, 3]``.
 
         Args:
-            side: the most pixels that the longer side may have. Scaling down first is quicker than converting the whole frame.
+            side: maximum length of the longer side in pixels. Downscaling first is faster than converting the full frame.
         """
         scale = 1.0 if side is None else min(1.0, side / max(frame.width, frame.height))
-        full = frame.format.is_rgb or frame.format.name.startswith("yuvj")
+        is_full_range = frame.format.is_rgb or frame.format.name.startswith("yuvj")
         width, height = (max(1, round(scale * each)) for each in (frame.width, frame.height))
         if scale < 1 and frame.format.name == COMMON:  # two steps take half the time of one
             frame = self._scaler.reformat(
@@ -139,7 +139,7 @@ class ColorConverter:
             format="rgb24" if frame.format.is_rgb or scale < 1 else PLANAR_RGB,
             src_colorspace=self._matrix,
             dst_colorspace=self._matrix,
-            src_color_range=ColorRange.JPEG if full else self._range,
+            src_color_range=ColorRange.JPEG if is_full_range else self._range,
             dst_color_range=ColorRange.JPEG,
             interpolation=EXACT_SCALING if scale == 1 else Interpolation.AREA,
             threads=0 if scale == 1 else 1,

@@ -1,4 +1,4 @@
-"""Read the outer structure of media files, where FFmpeg does not expose it, and tell whether the end of a file is missing.
+"""Parse the top-level structure of media files, which FFmpeg does not expose, and detect truncated files.
 
 MP4, QuickTime and HEIC files consist of *boxes*, and WAV, AVI and AIFF files of *chunks*. Each states its name and its length.
 """
@@ -13,16 +13,16 @@ from soundini.media.file_cache import once_per_file
 ByteOrder = Literal["little", "big"]
 
 BLOCK_BYTES = 1 << 20
-"""Bytes that are read at once when a file is searched."""
+"""Size of each read when a file is searched."""
 ISO_BOXES = (b"ftyp", b"moov", b"mdat", b"free", b"skip", b"wide", b"styp", b"moof", b"sidx")
 """Names of the boxes with which an MP4 or one of its relatives can begin."""
 _MAX_PARTS = 100_000
-"""Boxes or chunks of one file that are examined at most."""
+"""Maximum number of boxes or chunks to examine per file."""
 _MAX_MOOV_BYTES = 1 << 26
 _PLACEHOLDER_BYTES = 0x7F000000
-"""Programs that write to a pipe do not know the length of a chunk, and state at least this one."""
+"""Minimum chunk length that is treated as a placeholder. Programs that write to a pipe cannot state the real length."""
 _SUSPECT_BYTES = 0x3B000000
-"""Some state about a gigabyte instead. From this length on, eight times the size of the file counts as a placeholder too."""
+"""Some programs use about 1 GB as the placeholder. A length above this is one if it also exceeds eight times the file size."""
 _MATROSKA = b"\x1a\x45\xdf\xa3"
 _MATROSKA_SEGMENT = b"\x18\x53\x80\x67"
 
@@ -106,7 +106,7 @@ def wav_completeness(path: Path) -> float:
 
 
 def _is_placeholder(name: bytes, length: int, file_size: int) -> bool:
-    """Return whether the stated length of a chunk stands for an unknown one."""
+    """Return whether the stated length of a chunk means "unknown"."""
     if length == 0:
         return name == b"data"
     return length >= _PLACEHOLDER_BYTES or (length >= _SUSPECT_BYTES and length > 8 * file_size)

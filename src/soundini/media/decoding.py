@@ -32,23 +32,23 @@ from soundini.media.pyav import as_fraction, packets_of
 from soundini.media.video_info import read_info
 
 AUDIBLE_PEAK = 10 ** (-80 / 20)
-"""A sound counts as silent if its samples stay below this level, -80 dBFS."""
+"""Minimum peak of a sound that is not treated as silent: -80 dBFS."""
 MIN_GAP_SECONDS = Fraction(1, 20)
-"""A smaller jump of the timestamps counts as rounding, unless whole packets are missing."""
+"""Minimum timestamp jump that is treated as a gap. Smaller jumps are rounding errors, unless whole packets are missing."""
 _ROUNDING_SECONDS = Fraction(1, 500)
 _MIN_PACKET_SECONDS = Fraction(1, 100)
-"""The loss of a shorter packet cannot be told from the rounding of timestamps."""
+"""Minimum packet duration for detecting packet loss. A shorter loss looks like the rounding of timestamps."""
 _TIMESTAMPED_FORMATS = {
     *("matroska,webm", "mov,mp4,m4a,3gp,3g2,mj2", "mpegts", "mpeg", "ogg", "asf", "flv", "nut"),
     *("mxf", "wtv", "rm", "dv"),
 }
-"""Containers that store the time of each packet. For others, FFmpeg only derives times from the first bit rate."""
+"""Containers that store the time of each packet. For others, FFmpeg estimates times from the initial bit rate."""
 _MAX_FAILED_PACKETS = 3
-"""Packets in a row that may fail to decode."""
+"""Maximum number of consecutive packets that may fail to decode."""
 _MAX_INTERLEAVE_SECONDS = Fraction(1)
-"""Sound may be stored this much later in the file than the frames that it belongs to."""
+"""Maximum delay with which sound is stored in the file after its video frames."""
 _MAX_PADDING_PACKETS = 4
-"""Packets that an encoder adds at most after the end of a recording."""
+"""Maximum number of padding packets that an encoder adds after the end of a recording."""
 _SILENCE_BLOCK_SAMPLES = 1024
 
 
@@ -81,7 +81,7 @@ def decode(
     two. Damage after the span is ignored.
 
     Args:
-        track: the number of the track, from 1; 0 for the one that :func:`choose_track` takes.
+        track: the number of the track, from 1; 0 to let :func:`choose_track` decide.
         start: seconds; None to include the sound before the first frame.
         end: seconds; None for the end of the sound.
     """
@@ -100,7 +100,7 @@ def decode(
 
 
 def tolerated_shortfall(path: Path, span_seconds: Fraction) -> Fraction:
-    """Return how many seconds of sound may be missing at the end of a span. A cut-off file lacks the sound of its last frames."""
+    """Return the seconds of sound that may be missing at a span's end. A truncated file lacks the sound of its last frames."""
     return min(_MAX_INTERLEAVE_SECONDS, span_seconds / 2) if is_cut_off(path) else Fraction(0)
 
 
@@ -142,11 +142,11 @@ def _resample_blocks(
 ) -> Iterator[tuple[np.ndarray, Fraction | None]]:
     """Yield samples at the wanted rate with their time, or with None if they continue the previous ones."""
     resampler: soxr.ResampleStream | None = None
-    nothing = np.zeros((channels, 0), np.float32)
+    no_samples = np.zeros((channels, 0), np.float32)
     for number, block in enumerate(blocks):
         follows = block.follows and number > 0
         if resampler is not None and not follows:
-            yield _resample_chunk(resampler, nothing, is_last=True), None
+            yield _resample_chunk(resampler, no_samples, is_last=True), None
             resampler = None
         samples = np.broadcast_to(block.samples, (channels, block.samples.shape[1]))
         if block.rate != rate:
@@ -155,7 +155,7 @@ def _resample_blocks(
             samples = _resample_chunk(resampler, samples, is_last=False)
         yield samples, None if follows else block.begin
     if resampler is not None:
-        yield _resample_chunk(resampler, nothing, is_last=True), None
+        yield _resample_chunk(resampler, no_samples, is_last=True), None
 
 
 def _resample_chunk(
@@ -169,7 +169,7 @@ def _resample_chunk(
 def choose_track(path: Path, wanted: int = 0) -> int | None:
     """Choose a sound track: the wanted one, otherwise the default if it is audible, otherwise the first audible one.
 
-    ``wanted`` counts from 1, and is 0 to choose. The result counts from 0, and is None if the file has no sound.
+    ``wanted`` is 1-based, or 0 for an automatic choice. The result is 0-based, or None if the file has no sound.
     """
     is_default_track = contents_of(path).default_tracks
     count = len(is_default_track)
@@ -238,7 +238,7 @@ def _audio_stream(container: InputContainer, path: Path, track: int) -> AudioStr
 def _timed_blocks(
     container: InputContainer, stream: AudioStream, path: Path
 ) -> Iterator[SoundBlock]:
-    """Give each decoded audio frame its time. It follows the previous one, unless its timestamp shows a gap or an overlap."""
+    """Yield each audio frame as a block that starts where the previous one ends, unless its timestamp shows a gap or overlap."""
     has_timestamps = container.format.name in _TIMESTAMPED_FORMATS
     origin = first_frame_time(path)
     previous: SoundBlock | None = None
@@ -308,7 +308,7 @@ def _stated_ends(container: InputContainer, stream: AudioStream) -> Iterator[Fra
 
 
 def _is_packet_loss(jump: Fraction, frame: AudioFrame, following: Iterator[AudioFrame]) -> bool:
-    """Return whether whole packets are missing: the jump is a multiple of their length, and the next packet is as late."""
+    """Detect lost packets: the jump is a multiple of their length, and the next packet keeps the delay."""
     length = Fraction(frame.samples, frame.sample_rate)
     lost = round(jump / length) if length >= _MIN_PACKET_SECONDS else 0
     if lost <= 0 or abs(jump - lost * length) > _ROUNDING_SECONDS:
@@ -366,7 +366,7 @@ def _downmix(
     """Convert an audio frame to ``float32 [1 or 2, n]``.
 
     Args:
-        resamplers: those that earlier frames of the track have used. Each takes one sample format, layout and rate.
+        resamplers: the track's cache of resamplers, by sample format, layout and rate.
     """
     channels = frame.layout.nb_channels
     try:

@@ -4,7 +4,7 @@ import cv2
 import numpy as np
 
 _INVISIBLE_LEVELS = 3
-"""Levels of 255 by which a pixel may change without anybody seeing it."""
+"""Maximum change of a pixel, in 8-bit levels, that is treated as invisible."""
 
 
 def looks_same(source: np.ndarray, edited: np.ndarray) -> bool:

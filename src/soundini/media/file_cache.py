@@ -1,4 +1,4 @@
-"""Cache what a function finds out about a file, until the file changes."""
+"""Cache the results of functions that inspect a file, until the file changes."""
 
 from collections.abc import Callable
 from functools import lru_cache, wraps
@@ -11,8 +11,7 @@ def once_per_file[Function: Callable[..., Any]](
 ) -> Callable[[Function], Function]:
     """Cache a function of a path by the file's inode, size and time of modification.
 
-    Results are shared, so callers must not change them. Errors are not cached. Threads that ask at the same time may each run the
-    function.
+    Results are shared, so callers must not change them. Errors are not cached. Concurrent calls may each run the function.
 
     Args:
         max_results: the least recently used results beyond this number are dropped.

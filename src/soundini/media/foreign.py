@@ -30,7 +30,7 @@ _REFUSED_BEFORE_OPENING = {
     ".gz": (Message("compressed with gzip"), _UNPACK),
     ".pdf": (Message("a PDF document"), _EXPORT_PNG),
 }
-"""The description and the remedy for each type, by its usual suffix. FFmpeg would find media inside these, or wait for more."""
+"""The description and the remedy for each type, by its usual suffix. FFmpeg would find embedded media in these, or hang."""
 _UNSUPPORTED = {
     **_REFUSED_BEFORE_OPENING,
     **dict.fromkeys((".npz", ".pickle", ".h5", ".mat"), (Message("a file of data"), _SAVE_ARRAY)),
@@ -50,7 +50,7 @@ _UNSUPPORTED = {
 
 
 def refuse_foreign(path: Path) -> None:
-    """Refuse a file that FFmpeg must not try, by its first bytes."""
+    """Refuse a file whose first bytes show a type that must not be passed to FFmpeg."""
     with suppress(puremagic.PureError):
         if advice := _REFUSED_BEFORE_OPENING.get(
             puremagic.from_string(read_at(path, 0, _HEAD_BYTES))

@@ -21,9 +21,9 @@ from soundini.media.color import (
 from soundini.media.pyav import Filters
 
 WHITE_NITS = 203.0
-"""The light of white paper in HDR video (ITU-R BT.2408), which becomes the white of SDR. A nit is 1 cd/m²."""
+"""Reference white of HDR video in cd/m² (ITU-R BT.2408), which is mapped to SDR white."""
 PEAK_NITS = 1000.0
-"""The brightest light that keeps its detail: the peak of HLG, and of the PQ videos of phones."""
+"""Maximum luminance that is not clipped: the peak of HLG, and of PQ video from phones."""
 
 _PRIMARIES = {
     BT709: ((0.64, 0.33), (0.30, 0.60), (0.15, 0.06)),
@@ -106,7 +106,7 @@ def _cube_file(transfer: int, primaries: int) -> str:
 def sdr_from_hdr(signal: np.ndarray, transfer: int, primaries: int) -> np.ndarray:
     """Convert the signal of HDR video to that of SDR video.
 
-    Light up to about half of the reference white does not change, so skin looks the same. Brighter light is compressed by the
+    Luminance up to about half of the reference white is unchanged, so skin looks the same. Highlights are compressed by the
     curve of ITU-R BT.2390, 5.4.1, so skies keep their shades up to :data:`PEAK_NITS`. The curve is applied to the brightest
     channel, and the others keep their ratio to it, so hues do not change.
 
@@ -126,7 +126,7 @@ def sdr_from_hdr(signal: np.ndarray, transfer: int, primaries: int) -> np.ndarra
 
 
 def _display_light(signal: np.ndarray, transfer: int) -> np.ndarray:
-    """Return the light of a display that shows a signal, in cd/m² (ITU-R BT.2100, tables 4 and 5)."""
+    """Apply the EOTF: convert a signal to display luminance in cd/m² (ITU-R BT.2100, tables 4 and 5)."""
     if transfer == PQ:
         return _from_pq(signal)
     if transfer != HLG:
@@ -158,7 +158,7 @@ def _to_pq(light: np.ndarray | float) -> np.ndarray:
 
 
 def _tone_mapped(light: np.ndarray) -> np.ndarray:
-    """Map light up to :data:`PEAK_NITS` to light up to :data:`WHITE_NITS` by a Hermite spline (ITU-R BT.2390, 5.4.1)."""
+    """Compress luminance from 0..:data:`PEAK_NITS` to 0..:data:`WHITE_NITS` by a Hermite spline (ITU-R BT.2390, 5.4.1)."""
     peak = _to_pq(PEAK_NITS)
     white = _to_pq(WHITE_NITS) / peak
     knee = 1.5 * white - 0.5

@@ -30,7 +30,7 @@ _HEIC_HEAD_BYTES = 2**16
 _RAW_SIGNATURE = re.compile(
     rb"II\*\0....CR\x02|....ftypcrx |FUJIFILMCCD-RAW|IIR[OS]|MMOR|IIU\0|FOVb", re.DOTALL
 )
-"""How the raw files of Canon, Fujifilm, Olympus, Panasonic and Sigma begin. Most others are TIFFs."""
+"""Magic bytes of the raw files of Canon, Fujifilm, Olympus, Panasonic and Sigma. Most other raw files are TIFFs."""
 _SENSOR_INTERPRETATIONS = (32803, 34892)
 """The values of TIFF's tag PhotometricInterpretation that stand for the raw samples of a sensor."""
 
@@ -66,13 +66,13 @@ def open_image(path: Path) -> Iterator[Image.Image]:
 
 
 def duration_ms(image: Image.Image) -> float:
-    """Return how long browsers show the current frame of an animation: for 100 ms if it states 10 ms or less."""
+    """Return how long browsers show the current frame of an animation. They replace 10 ms or less by 100 ms."""
     stated = float(image.info.get("duration", 0))
     return stated if stated > 10 else 100.0
 
 
 def is_raw(path: Path) -> bool:
-    """Return whether a file is a raw photograph, of which decoders find only the preview or the samples of the sensor."""
+    """Return whether a file is a camera raw image. Decoders read only its preview or its undeveloped sensor data."""
     head = read_at(path, 0, 16)
     if not head.startswith((b"II*\0", b"MM\0*")) or _RAW_SIGNATURE.match(head):
         return bool(_RAW_SIGNATURE.match(head))
@@ -93,7 +93,7 @@ def _has_truncated_data(path: Path) -> bool:
 
 
 def pages(image: Image.Image) -> Sequence[int]:
-    """Return the numbers of the frames or pages in an image file. In a TIFF, smaller pages are previews and do not count."""
+    """Return the numbers of the frames or pages in an image file. In a TIFF, smaller pages are previews and are skipped."""
     numbers = range(getattr(image, "n_frames", 1) if image.format in _ANIMATED else 1)
     if image.format != "TIFF" or len(numbers) == 1:
         return numbers
@@ -107,7 +107,7 @@ def pages(image: Image.Image) -> Sequence[int]:
 def upright_size(image: Image.Image) -> tuple[int, int]:
     """Return the width and height that an open image has after the rotation in its EXIF data."""
     is_sideways = image.getexif().get(ExifTags.Base.Orientation) in (5, 6, 7, 8)
-    # Pillow turns a TIFF while it opens it.
+    # Pillow rotates a TIFF while it opens it.
     return (image.height, image.width) if is_sideways and image.format != "TIFF" else image.size
 
 

@@ -1,4 +1,4 @@
-"""Compute and write the effect of an edit as a transparent *layer*, for editing programs. Over the source, it gives the edit.
+"""Export the effect of an edit as a transparent *layer*. Composited over the source in an editor, it reproduces the edit.
 
 A layer is a ProRes 4444 ``.mov``, a VP9 ``.webm``, or a folder of numbered PNGs. Exported masks use the same writers.
 """
@@ -46,8 +46,8 @@ from soundini.media.video import Video
 from soundini.media.video_info import FrameFormat, VideoInfo
 from soundini.media.writer import configure_encoder, timecode_of
 
-_BLEED_CELL_PIXELS = 16
-"""The side of the squares whose mean colours fill transparent pixels."""
+_BLEED_BLOCK_PIXELS = 16
+"""Side of the blocks whose mean colours fill transparent pixels."""
 _PRORES_OPTIONS = {
     "profile": "4444",
     "vendor": "apl0",
@@ -69,7 +69,7 @@ _VIDEO_FORMATS = {
 
 
 def _alpha_table() -> np.ndarray:
-    """Return the least alpha, 0 to 255, by which a colour over ``source`` can give ``edit``, at ``256 * source + edit``."""
+    """Tabulate the minimum alpha, 0 to 255, that turns the level ``source`` into ``edit``, at ``256 * source + edit``."""
     source, edit = np.ogrid[:256, :256]
     room = np.where(edit < source, source, 255 - source)
     return (-(-255 * np.abs(edit - source) // np.maximum(room, 1))).astype(np.uint8).ravel()
@@ -147,7 +147,7 @@ def layer_files(path: Path) -> list[Path]:
 
 
 def drop_unfinished(path: Path, token: str) -> None:
-    """Delete what a killed process left of a layer, unless another program holds it open."""
+    """Delete the partial files of a layer, such as those of a killed process, unless another program holds them open."""
     partial = partial_path(path, token)
     with suppress(PermissionError):
         delete_own(partial, PNG_NAME.pattern if partial.is_dir() else re.escape(partial.name))
@@ -173,12 +173,12 @@ def writing_layer(
 ) -> Iterator[_WriteRgba]:
     """Yield a function that writes RGBA images to a layer. The layer appears only when the block ends without an error.
 
-    A folder also takes grey images. PNGs have no times, so the images of unevenly spaced frames are repeated.
+    A folder also takes grey images. PNGs have no timestamps, so images are repeated if the frame rate varies.
 
     Args:
-        first: the number of the first frame in the source, which the first PNG gets too.
-        start: the second of the first frame in the source, for the timecode.
-        token: a part of the temporary name, by default random. What a killed process left under that name is replaced.
+        first: the number of the first frame in the source, which is also the number of the first PNG.
+        start: the time of the first frame in the source, in seconds, for the timecode.
+        token: a part of the temporary name, by default random. Leftover files of that name are replaced.
         comment: metadata for a video file.
     """
     token = token or secrets.token_hex(4)
@@ -195,7 +195,7 @@ def writing_layer(
 
 
 def layer_notes(path: Path, like: FrameFormat) -> tuple[Message, ...]:
-    """Describe in one line each what the user must know to place a layer over its video."""
+    """Return one-line notes that the user needs to composite a layer over its video."""
     notes = tuple(png_folder_notes(path, like))
     if not isinstance(like, VideoInfo) or like.hdr is None:
         return notes
@@ -208,7 +208,7 @@ def layer_notes(path: Path, like: FrameFormat) -> tuple[Message, ...]:
 
 
 def png_folder_notes(path: Path, like: FrameFormat) -> Iterator[Message]:
-    """Yield what the user must set by hand, because a folder of PNGs states no pixel aspect and no times."""
+    """Yield notes on what the user must set manually, because PNGs store no pixel aspect ratio and no timestamps."""
     if is_video_name(path):
         return
     if like.sample_aspect_ratio != 1:
@@ -247,7 +247,7 @@ def _writing_pngs(path: Path, like: FrameFormat, first: int, token: str) -> Iter
         nonlocal count
         until = count + 1 if rate is None else images_until(time + duration, rate)
         frame, png = next(frames), marked_png(rgba)
-        # Another frame may follow within the time of one image. Masks are read back, so none may be dropped.
+        # A very short frame gets no numbered image. Masks are read back later, so such a mask goes to a hidden file.
         if until == count and rgba.ndim == 2:
             (partial / hidden_mask_name(frame)).write_bytes(png)
         for number in range(count, until):
@@ -322,7 +322,7 @@ def _writing_video(
 
 
 def _add_alpha(packet: Packet, alpha: bytes) -> None:
-    """Add alpha to a packet of colour as WebM stores it: an addition to the block, with the number 1."""
+    """Attach encoded alpha to a colour packet as WebM stores it: in a BlockAdditional element with the ID 1."""
     data = (1).to_bytes(8, "big") + alpha
     kind = packet_sidedata_type_from_literal("matroska_block_additional")
     side_data = PacketSideData(kind, len(data))  # pyright: ignore[reportCallIssue]
@@ -333,15 +333,15 @@ def _add_alpha(packet: Packet, alpha: bytes) -> None:
 def _bleed_colours(rgba: np.ndarray) -> np.ndarray:
     """Fill transparent pixels with the colours around them, because codecs mix the colours of neighbouring pixels."""
     height, width, _ = rgba.shape
-    is_clear = rgba[..., 3] == 0
-    if not is_clear.any() or is_clear.all():
+    is_transparent = rgba[..., 3] == 0
+    if not is_transparent.any() or is_transparent.all():
         return rgba
     weight = rgba[::2, ::2, 3:].astype(np.float32)
     sums = np.concatenate([rgba[::2, ::2, :3] * weight, weight], -1)
-    size = -(-width // _BLEED_CELL_PIXELS), -(-height // _BLEED_CELL_PIXELS)
+    size = -(-width // _BLEED_BLOCK_PIXELS), -(-height // _BLEED_BLOCK_PIXELS)
     sums = cv2.GaussianBlur(cv2.resize(sums, size, interpolation=cv2.INTER_AREA), (0, 0), 2)
     sums += 1e-3 * sums.mean((0, 1))
     nearby = cv2.resize(sums[..., :3] / sums[..., 3:].clip(1e-6), (width, height))
     out = rgba.copy()
-    out[is_clear, :3] = nearby[is_clear]
+    out[is_transparent, :3] = nearby[is_transparent]
     return out

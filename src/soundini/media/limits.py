@@ -8,17 +8,17 @@ from pathlib import Path
 from soundini.errors import ConfigError, MediaError, Message
 
 MIN_SIDE = 16
-"""Pixels that each side of a video has at least."""
+"""Minimum width and height of a video, in pixels."""
 MAX_SIDE = 8192
-"""Pixels that each side of a video has at most. H.264 cannot hold more, so no variable raises it."""
+"""Maximum width and height of a video, in pixels. It is the limit of H.264, so no environment variable raises it."""
 MAX_PIXELS = 8192 * 4320
-"""Pixels that a frame or a mask has at most."""
+"""Maximum number of pixels in a frame or a mask."""
 MAX_SAMPLE_RATE = 384_000
 
 
 @dataclass(frozen=True)
 class Limit:
-    """An amount that no file may exceed. An environment variable replaces the default."""
+    """A maximum for input files. An environment variable overrides the default."""
 
     variable: str
     default: float
@@ -41,7 +41,7 @@ class Limit:
         return value
 
     def exceeded(self, path: Path, what: Message) -> MediaError:
-        """Return the error that names what is too much, the limit, and how to raise it."""
+        """Return the error that names the offending amount, the limit, and how to raise the limit."""
         return MediaError(
             "{file}: {what}, more than the limit of {most:g} {unit}; cut it shorter, or raise the "
             "limit with {variable}",
@@ -54,13 +54,13 @@ class Limit:
 
 
 FRAMES = Limit("SOUNDINI_MAX_FRAMES", 5_000_000, "frames")
-"""Frames of one video: two days at 24 a second."""
+"""Maximum number of frames in a video: over two days at 24 fps."""
 VIDEO_SECONDS = Limit("SOUNDINI_MAX_VIDEO_SECONDS", 172_800, "seconds")
-"""Seconds from the first to the last frame of a video. A video may be long, because only the edited part is in memory."""
+"""Maximum duration of a video. It can be large, because only the edited part is in memory."""
 SOUND_SECONDS = Limit("SOUNDINI_MAX_SOUND_SECONDS", 3600, "seconds")
-"""Seconds of a sound and of the edited part of a video, which are both in memory."""
+"""Maximum duration of a sound and of the edited part of a video, which are both in memory."""
 IDLE_SECONDS = Limit("SOUNDINI_MAX_IDLE_SECONDS", 60, "seconds")
-"""Processor seconds of reading a file without decoding a frame or a sample."""
+"""Maximum CPU time spent reading a file without decoding a frame or a sample."""
 
 
 def check_frame_number(path: Path, number: int) -> None:
@@ -93,8 +93,8 @@ def check_largest_size(path: Path, width: int, height: int) -> None:
 class IdleTimeout:
     """A timeout that stops reading a file if nothing was decoded for too long, for example in gigabytes without a frame.
 
-    It counts the processor time of its thread, because wall time also passes while the process is stopped or a disk is slow.
-    A generator must renew the timeout after each ``yield``, so that the work of its consumer does not count.
+    It measures the CPU time of its thread, because wall time also passes while the process is stopped or a disk is slow.
+    A generator must renew the timeout after each ``yield``, so that the work of its consumer is not included.
     """
 
     def __init__(self, path: Path) -> None:

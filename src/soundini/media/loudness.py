@@ -1,6 +1,6 @@
 """Measure loudness as people perceive it, and derive from it the strength of an effect and its onsets.
 
-A sound's *full level* is the loudness that gives a strength of 1. A *hop* is a block of 512 samples.
+A sound's *full level*, the ``reference``, is the loudness that gives a strength of 1. A *hop* is a block of 512 samples.
 """
 
 from collections.abc import Sequence
@@ -12,29 +12,29 @@ import numpy as np
 from soundini.media.meter import HOP, MOMENT, SILENT_BELOW, HopStatistics, Level, LevelMeter
 from soundini.media.sound import Sound
 
-_MAX_LEAD = 1.25
-"""The loudness around a moment counts as at most this factor above the loudest sound just before it."""
+_MAX_LOOKAHEAD_RATIO = 1.25
+"""Maximum ratio of the centred momentary loudness to the loudest hop just before, so that no effect precedes its sound."""
 _ONSET_SECONDS = 0.06
 """Seconds over which the level is averaged to find onsets."""
 _CLAP_SECONDS = 0.02
-"""Seconds that a clap of the hands lasts."""
+"""Duration of a hand clap."""
 ONSET_LEAD = _ONSET_SECONDS / 2
-"""Seconds by which the onset of a sharp bang is found too early."""
-_ONSET_REFERENCE = 0.25
-"""Seconds before a moment with which its level is compared."""
+"""Seconds by which the onset of a sharp bang is detected too early, because the averaging window is centred."""
+_ONSET_BASELINE_SECONDS = 0.25
+"""Length of the preceding window whose mean level an onset must exceed."""
 _ONSET_DB = 6.0
-"""Decibels. A larger rise is an onset."""
-_ONSET_GAP = 0.35
-"""Seconds between two onsets at least."""
+"""Minimum rise of the level for an onset."""
+_ONSET_GAP_SECONDS = 0.35
+"""Minimum time between two onsets."""
 _BLEED_SECONDS = 0.12
-"""Seconds at each end of a passage that may belong to its neighbour."""
+"""Margin at each end of a passage that is not amplified, because it may belong to the neighbouring passage."""
 
 
 def full_level(sound: Sound) -> Level:
     """Return the peak of a sound and its full level.
 
-    Both come from the whole recording as the user gave it. So a gain that is applied later changes the effect, and a part is
-    as loud as it is within the whole.
+    Both come from the whole recording as the user gave it. So a gain that is applied later changes the effect, and an
+    excerpt keeps its loudness relative to the whole recording.
     """
     if sound.stretch is not None:
         return sound.stretch.level
@@ -46,7 +46,7 @@ def full_level(sound: Sound) -> Level:
 def levelled(
     sound: Sound, borders: Sequence[float], reference: float, ranges_db: Sequence[float]
 ) -> Sound:
-    """Raise each passage between some seconds to a full level. One that lies more than its range below it is only noise."""
+    """Amplify each passage between ``borders`` (seconds) to ``reference``, unless it is over ``ranges_db`` quieter (noise)."""
     samples, margin = sound.samples.copy(), round(_BLEED_SECONDS * sound.sample_rate)
     ends = [-margin, *(round(x * sound.sample_rate) for x in borders), samples.shape[1] + margin]
     for (first, stop), range_db in zip(pairwise(ends), ranges_db, strict=True):
@@ -94,12 +94,12 @@ def envelope(
     if len(levels) == 0 or reference <= 0:
         return np.zeros(len(times), np.float32)
     if kind == "loudness":
-        # Half of the moment is still to come, and no effect may come before its sound.
-        moment = max(1, round(MOMENT * sound.sample_rate / HOP))
+        # Half of the averaging window lies in the future, and no effect may precede its sound.
+        window_hops = max(1, round(MOMENT * sound.sample_rate / HOP))
         before = np.lib.stride_tricks.sliding_window_view(
-            np.pad(hops.rms(0.0), (moment - 1, 0)), moment
+            np.pad(hops.rms(0.0), (window_hops - 1, 0)), window_hops
         )
-        levels = np.minimum(levels, _MAX_LEAD * before.max(1))
+        levels = np.minimum(levels, _MAX_LOOKAHEAD_RATIO * before.max(1))
     decibels = _decibels(levels, reference)
     strength = np.clip(1 + decibels / range_db, 0, 1)
     audible = strength > 0
@@ -107,11 +107,11 @@ def envelope(
     strength = strength**curve if kind == "loudness" else rise
     hop_seconds = HOP / sound.sample_rate
     strength = attack_release(strength, hop_seconds, attack, release)
-    if kind == "onset":  # a sudden rise lasts for a single hop, which the follower reduces
+    if kind == "onset":  # a sudden rise lasts for a single hop, so smoothing lowers its peak
         strength = strength / max(strength.max(), 1e-9)
     strength = np.where(audible, np.maximum(strength, floor), strength)
-    moments = (np.arange(len(levels)) + 0.5) * hop_seconds
-    return np.interp(np.asarray(times, float), moments, strength).astype(np.float32)
+    hop_times = (np.arange(len(levels)) + 0.5) * hop_seconds
+    return np.interp(np.asarray(times, float), hop_times, strength).astype(np.float32)
 
 
 def _decibels(levels: np.ndarray, reference: float) -> np.ndarray:
@@ -119,7 +119,7 @@ def _decibels(levels: np.ndarray, reference: float) -> np.ndarray:
 
 
 def attack_release(values: np.ndarray, step: float, attack: float, release: float) -> np.ndarray:
-    """Smooth values with a one-pole filter that has one time up and another one down."""
+    """Smooth values ``step`` seconds apart with a one-pole filter that has separate time constants for rising and falling."""
     up = np.exp(-step / attack) if attack > 0 else 0.0
     down = np.exp(-step / release) if release > 0 else 0.0
     out = np.empty_like(values)
@@ -141,45 +141,45 @@ def onset_times(sound: Sound, *, after_silence: bool = True) -> list[float]:
     reference = full_level(sound).reference
     if len(levels) == 0 or reference <= 0:
         return []
-    seconds = HOP / sound.sample_rate
+    hop_seconds = HOP / sound.sample_rate
     decibels = np.maximum(_decibels(levels, reference), -SILENT_BELOW)
-    hops = max(1, round(_ONSET_REFERENCE / seconds))
+    window = max(1, round(_ONSET_BASELINE_SECONDS / hop_seconds))
     padded = np.pad(
-        decibels, (hops, 0), constant_values=-SILENT_BELOW if after_silence else decibels[0]
+        decibels, (window, 0), constant_values=-SILENT_BELOW if after_silence else decibels[0]
     )
-    before = np.lib.stride_tricks.sliding_window_view(padded[:-1], hops).mean(1)
+    baseline = np.lib.stride_tricks.sliding_window_view(padded[:-1], window).mean(1)
     found: list[float] = []
-    for moment in seconds * (np.flatnonzero(decibels - before > _ONSET_DB) + 0.5):
-        if not found or moment - found[-1] >= _ONSET_GAP:
+    for moment in hop_seconds * (np.flatnonzero(decibels - baseline > _ONSET_DB) + 0.5):
+        if not found or moment - found[-1] >= _ONSET_GAP_SECONDS:
             found.append(float(moment))
     return found
 
 
 def onset_levels(sound: Sound, onsets: Sequence[float], reference: float) -> np.ndarray:
-    """Return the highest brief level after each onset, in decibels above a reference. Over a :data:`MOMENT`, a clap is quiet."""
+    """Return the short-term peak level after each onset, in dB above ``reference``. A longer window would underrate claps."""
     levels = HopStatistics.of(sound.samples, sound.sample_rate).rms(_CLAP_SECONDS)
-    spans = np.add.outer(onsets, (0, _ONSET_GAP)) * sound.sample_rate / HOP
+    spans = np.add.outer(onsets, (0, _ONSET_GAP_SECONDS)) * sound.sample_rate / HOP
     return _decibels(
         np.array([levels[a:b].max(initial=0) for a, b in spans.astype(int)]), reference
     )
 
 
-def peaks(sound: Sound, most: int) -> tuple[np.ndarray, np.ndarray]:
+def peaks(sound: Sound, max_points: int) -> tuple[np.ndarray, np.ndarray]:
     """Reduce a sound to a waveform for drawing.
 
     Args:
-        most: number of points; there are fewer if the sound has fewer samples.
+        max_points: number of points; there are fewer if the sound has fewer samples.
 
     Returns:
         The time of each point in seconds, and the largest absolute sample from there to the next one, 0 to 1.
     """
     loud = np.abs(sound.samples).max(0)
-    edges = np.linspace(0, len(loud), min(most, len(loud)) + 1).astype(int)[:-1]
+    edges = np.linspace(0, len(loud), min(max_points, len(loud)) + 1).astype(int)[:-1]
     return edges / sound.sample_rate, np.maximum.reduceat(loud, edges).clip(0, 1)
 
 
 def strongest(times: np.ndarray, weights: np.ndarray, gap: float) -> np.ndarray:
-    """Return which of some events remain if each displaces the weaker ones within a gap. The times must not fall."""
+    """Return a mask of the events that remain when each suppresses weaker ones within ``gap``. ``times`` must be sorted."""
     kept = np.zeros(len(times), bool)
     firsts = np.searchsorted(times, times - gap, "right")
     stops = np.searchsorted(times, times + gap, "left")

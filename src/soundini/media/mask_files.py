@@ -55,10 +55,10 @@ def write_masks(
 
     Args:
         first: the number of the first mask's frame in the video.
-        times: the second of the video at which each mask begins, and at which the last one ends.
+        times: the start of each mask in the video, in seconds, followed by the end of the last mask.
 
     Returns:
-        What the user must know to align the masks with the video.
+        Notes that the user needs to align the masks with the video.
     """
     start = Fraction(times[0])
     edges = pairwise(Fraction(time) - start for time in times)

@@ -11,21 +11,20 @@ import numpy as np
 HOP = 512
 """Samples from one level to the next."""
 MOMENT = 0.4
-"""Seconds over which loudness is averaged, as "momentary" in EBU R 128. The crackles of a fire merge into one sound."""
+"""Seconds over which loudness is averaged: the "momentary" window of EBU R 128. It smooths out the crackles of a fire."""
 SILENT_BELOW = 30.0
-"""Decibels below the full level at which a sound has not begun."""
+"""Decibels below the full level at which a sound is treated as silence."""
 _REFERENCE_PERCENTILE = 95
-_LOUDEST_ABOVE = 2.0
-"""The loudest moment counts as at most this factor above the full level. 99 of 100 recordings stay below it anyway. Without
-it, the hiss around a single bang would be at full level.
-"""
+_MAX_LOUDEST_RATIO = 2.0
+"""Maximum ratio of the loudest moment to the full level; 99 % of recordings stay below it anyway. Without this limit, the hiss
+around a single bang would be at full level."""
 _OFFSET_SECONDS = 1.0
-"""Seconds over which the DC offset is measured. It follows a step at once, and no sound above 20 Hz changes it."""
-_CHUNK = 4096
-_OFFSET_MATTERS = 4e-3
+"""Window of the sliding median that estimates the DC offset. A median follows steps at once, and ignores sound above 20 Hz."""
+_CHUNK = 4096  # windows whose medians are computed at once
+_MIN_OFFSET = 4e-3
 """Offsets below this fraction of the peak are not removed."""
 _PUNCH_SECONDS = 0.035
-"""Seconds within which the level of a drum rises."""
+"""Window of the levels for :attr:`Level.punch`: about the attack time of a drum."""
 
 
 @dataclass(frozen=True)
@@ -33,14 +32,14 @@ class Level:
     """The level of a whole sound.
 
     Attributes:
-        peak: largest distance of a sample from the zero line.
-        reference: the full level, linear: the 95th percentile of the momentary RMS, and at least half of its peak.
+        peak: largest absolute sample, without the DC offset.
+        reference: the full level, linear: the 95th percentile of the momentary RMS, but at least half of the largest such RMS.
         loudest: second at which the loudest moment begins.
-        punch: how percussive it is: the sum of the sudden rises of its level in a second, as a multiple of its mean level.
-        depth: fraction of its power that is deep bass, below about 50 Hz.
-        begins: second at which it first reaches half of its full level.
-        silence: seconds before it first comes within :data:`SILENT_BELOW` decibels of that level.
-        seconds: its length.
+        punch: percussiveness: the sum of the level's sudden rises per second, divided by the mean level.
+        depth: fraction of the power that is deep bass, below about 50 Hz.
+        begins: second at which the sound first reaches half of its full level.
+        silence: seconds of leading silence, until the sound comes within :data:`SILENT_BELOW` decibels of its full level.
+        seconds: duration of the sound.
     """
 
     peak: float
@@ -59,24 +58,24 @@ class LevelMeter:
     def __init__(self, sample_rate: int) -> None:
         self.sample_rate = sample_rate
         self._count = 0
-        self._rest: np.ndarray | None = None
+        self._leftover: np.ndarray | None = None
         self._parts: list[np.ndarray] = []
 
     def add(self, samples: np.ndarray) -> None:
         """Add samples, ``float32 [C, n]``. The number of channels may change at any time."""
         self._count += samples.shape[1]
-        if self._rest is not None and len(self._rest) != len(samples):
-            self._parts.append(_statistics(self._rest[:, None]))
-            self._rest = None
-        if self._rest is not None:
-            samples = np.concatenate([self._rest, samples], 1)
-        whole = samples.shape[1] // HOP * HOP
-        if whole:
-            self._parts.append(_statistics(samples[:, :whole].reshape(len(samples), -1, HOP)))
-        self._rest = samples[:, whole:]
+        if self._leftover is not None and len(self._leftover) != len(samples):
+            self._parts.append(_statistics(self._leftover[:, None]))
+            self._leftover = None
+        if self._leftover is not None:
+            samples = np.concatenate([self._leftover, samples], 1)
+        hop_end = samples.shape[1] // HOP * HOP
+        if hop_end:
+            self._parts.append(_statistics(samples[:, :hop_end].reshape(len(samples), -1, HOP)))
+        self._leftover = samples[:, hop_end:]
 
     def hops(self) -> HopStatistics:
-        last = [] if self._rest is None else [_statistics(self._rest[:, None])]
+        last = [] if self._leftover is None else [_statistics(self._leftover[:, None])]
         parts = [np.zeros((4, 0, 2)), *self._parts, *last]
         return HopStatistics(np.concatenate(parts, 1), self.sample_rate)
 
@@ -87,8 +86,8 @@ class LevelMeter:
             return Level(hops.peak, 0.0)
         middle = int(levels.argmax())
         loudest = max(0.0, middle * HOP / self.sample_rate - MOMENT / 2)
-        usual = float(np.percentile(levels, _REFERENCE_PERCENTILE))
-        reference = max(usual, float(levels.max()) / _LOUDEST_ABOVE)
+        percentile = float(np.percentile(levels, _REFERENCE_PERCENTILE))
+        reference = max(percentile, float(levels.max()) / _MAX_LOUDEST_RATIO)
         begins, silence = (
             int((levels >= share * reference).argmax()) * HOP / self.sample_rate
             for share in (0.5, 10 ** (-SILENT_BELOW / 20))
@@ -100,20 +99,20 @@ class LevelMeter:
 
 
 class HopStatistics:
-    """Statistics of short stretches of :data:`HOP` samples, from which levels are computed.
+    """Statistics of each hop (:data:`HOP` samples), from which levels are computed.
 
     Args:
-        parts: ``[4, hops, 2]``: mean, mean square, smallest and largest sample of each stretch and channel. The two channels of a
+        parts: ``[4, hops, 2]``: mean, mean square, smallest and largest sample of each hop and channel. The two channels of a
             mono sound are equal.
     """
 
     def __init__(self, parts: np.ndarray, sample_rate: int) -> None:
-        self._mean, self._square, self._least, self._largest = parts
+        self._mean, self._square, self._smallest, self._largest = parts
         self._hop_seconds = HOP / sample_rate
         width = max(3, 2 * round(_OFFSET_SECONDS / self._hop_seconds / 2) + 1)
         self.offset = _sliding_median(self._mean, width)
-        farthest = max(self._largest.max(initial=0.0), -self._least.min(initial=0.0))
-        if np.abs(self.offset).max(initial=0.0) < _OFFSET_MATTERS * farthest:
+        farthest = max(self._largest.max(initial=0.0), -self._smallest.min(initial=0.0))
+        if np.abs(self.offset).max(initial=0.0) < _MIN_OFFSET * farthest:
             self.offset = np.zeros_like(self._mean)
 
     @classmethod
@@ -125,20 +124,20 @@ class HopStatistics:
 
     @property
     def peak(self) -> float:
-        """Return the largest distance of a sample from the zero line."""
-        far = np.maximum(self._largest - self.offset, self.offset - self._least)
+        """The largest absolute sample, without the DC offset."""
+        far = np.maximum(self._largest - self.offset, self.offset - self._smallest)
         return float(far.max(initial=0.0))
 
     @property
     def punch(self) -> float:
-        """Return :attr:`Level.punch`."""
+        """The percussiveness, see :attr:`Level.punch`."""
         levels = self.rms(_PUNCH_SECONDS)
         rises = np.maximum(np.diff(levels), 0).sum()
         return float(rises / (self._hop_seconds * levels.sum() + 1e-12))
 
     @property
     def depth(self) -> float:
-        """Return :attr:`Level.depth`. Only what is that deep remains in the mean of a stretch."""
+        """The fraction of the power that is deep bass. The mean of a hop acts as the low-pass filter."""
         deep = ((self._mean - self.offset) ** 2).mean(1).sum()
         return float(deep / ((self.rms(0.0) ** 2).sum() + 1e-24))
 
@@ -176,7 +175,7 @@ def _statistics(hops: np.ndarray) -> np.ndarray:
 
 
 def _sliding_median(values: np.ndarray, width: int) -> np.ndarray:
-    """Return the sliding median of ``[n, 2]`` along its rows. At the ends, the nearest whole window counts."""
+    """Return the sliding median of ``[n, 2]`` along its rows. At the ends, the nearest complete window is used."""
     if len(values) == 0:
         return values
     if len(values) <= width:

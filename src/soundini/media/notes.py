@@ -16,11 +16,11 @@ from soundini.media.writer import timecode_of
 _TELEMETRY_TRACKS = (b"gpmd", b"camm", b"djmd", b"rtmd")
 """Formats of the data tracks that cameras of GoPro, Google, DJI and Sony record."""
 _OPAQUE_ALPHA = 250
-"""A pixel counts as opaque from this alpha on, because compression changes alpha a little."""
+"""Minimum alpha of an opaque pixel. It is below 255 because compression changes alpha a little."""
 
 
 def input_notes(path: Path) -> tuple[Message, ...]:
-    """Describe in one line each what an edit drops or converts of a video. The output keeps sound tracks and chapters."""
+    """Return a one-line note for each part of a video that an edit drops or converts. Sound tracks and chapters are kept."""
     return tuple(_video_notes(path)) if contents_of(path).video_count else ()
 
 

@@ -36,8 +36,8 @@ class Contents:
     Attributes:
         format: FFmpeg's names for the container, joined by commas.
         seconds: the length, or None if it is not stated.
-        video_count: the number of video streams, of which players show one. Covers do not count.
-        is_image: whether the format is one of still images. Such a file can still hold several, one after another.
+        video_count: the number of video streams, of which players show one. Cover art is excluded.
+        is_image: whether the format is a still-image format. Such a file can still hold a sequence of images.
         default_tracks: for each sound track, whether it is marked as the one to play.
         is_plain_wav: whether it is a WAV file with uncompressed samples.
         tags: the metadata of the file and of its first sound track, by FFmpeg's names.
@@ -111,14 +111,14 @@ def check_readable(path: Path) -> None:
 def find_video(container: InputContainer) -> VideoStream | None:
     """Return the video stream that players show: the default one, otherwise the first.
 
-    Covers do not count, and a still image counts only if no stream moves.
+    Cover art is ignored, and a still image is only the fallback if there is no moving stream.
     """
     streams = _moving_streams(container) or _without_covers(container)
     return next(filter(is_default, streams), next(iter(streams), None))
 
 
 def is_default(stream: VideoStream | AudioStream) -> bool:
-    """Return whether a stream is marked as the one to play. In MP4, that is every track that is switched on."""
+    """Return whether a stream is marked as the one to play. In MP4, that is every enabled track."""
     return Disposition.default in stream.disposition
 
 

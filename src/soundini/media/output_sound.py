@@ -44,14 +44,14 @@ _MP4_CODECS = {"aac", "mp3", "mp3float", "ac3", "eac3", "opus", "libopus", "flac
 _BITS_PER_SECOND = 192_000
 _BLOCK_SAMPLES = 1024
 _CEILING = 0.85
-"""The highest sample of a mix. It leaves room for the overshoot that AAC adds to an ordinary sound."""
+"""Maximum sample value of a mix. It leaves headroom for the overshoot that AAC adds to an ordinary sound."""
 _OVERSHOOT_MARGIN = 1.5
 """Factor on the overshoot that a trial encoding shows, because the real encoding differs a little."""
 _TRIAL_BLOCKS = 128
 _RELEASE_DB_PER_SECOND = 20
 _INAUDIBLE_PEAK = 10 ** (-60 / 20)
 _MIN_PAUSE_SECONDS = 0.25
-"""A shorter silence in the guide does not count as a pause."""
+"""Minimum length of a silence in the guide to be treated as a pause."""
 _PAUSE_FADE_SECONDS = 0.1
 """The source fades in for this long before a pause of the guide, and out after it."""
 _MILLISECOND = Fraction(1, 1000)
@@ -61,7 +61,7 @@ class OutputSound:
     """The sound tracks of an output. Add them before its first packet, and then mux their packets as the frames advance.
 
     Args:
-        resources: takes the files that are opened, and closes them when the output is finished or abandoned.
+        resources: owns the opened files, and closes them when the output is finished or abandoned.
         start: the time of the source, in seconds, that plays at 0 in the output.
         end: the time of the source at which its sound is cut, or None.
 
@@ -92,7 +92,7 @@ class OutputSound:
         pauses: np.ndarray | None,
         keeps_codecs: bool,
     ) -> None:
-        """Add all tracks of the source, the chosen one first and mixed with the guide. The arguments are the writer's.
+        """Add all tracks of the source, the chosen one first and mixed with the guide. For the arguments, see ``VideoWriter``.
 
         Further tracks, such as the microphone in the recording of a game, become alternatives to the first one. The user is
         warned if they are missing from a mix, or if the source marks them to be played together.
@@ -214,7 +214,7 @@ def _track_tags(stream: AudioStream, *, is_only_track: bool) -> dict[str, str]:
 
 
 def _plays_in_order(path: Path, index: int) -> bool:
-    """Return whether each packet of a track plays after the one before, without a cut in an edit list."""
+    """Return whether the timestamps of a track's packets strictly increase, and no edit list cuts out a part in the middle."""
     last_pts, has_played, is_cut = None, False, False
     with open_input(path) as container, suppress(av.error.FFmpegError):  # decoding reports damage
         for packet in packets_of(container, container.streams.audio[index]):
@@ -249,7 +249,7 @@ def _packets_between(
             packet.pts = packet.dts = pts = packet.pts - shift
             ends = (pts + min(packet.duration or 0, max_ticks)) * time_base
             if ends <= 0:
-                primer = [packet] if ends > -MIN_GAP_SECONDS else []  # before a gap it is of no use
+                primer = [packet] if ends > -MIN_GAP_SECONDS else []  # not across a gap
                 continue
             if end is not None and pts * time_base >= end - start:
                 return
@@ -341,7 +341,7 @@ class _EncodedTrack:
 
 
 def pauses_of(guide: Sound) -> np.ndarray:
-    """Return the seconds at which each stretch of digital silence begins and ends, ``[N, 2]``."""
+    """Return the start and end in seconds of each pause of digital silence, ``[N, 2]``."""
     is_silent = np.asarray(~guide.samples.any(0))
     pauses = np.flatnonzero(np.diff(np.pad(is_silent, 1))).reshape(-1, 2) / guide.sample_rate
     return pauses[pauses[:, 1] - pauses[:, 0] >= _MIN_PAUSE_SECONDS]
@@ -400,7 +400,7 @@ def limited(
     """Apply a look-ahead limiter: the gain falls during the block before a peak, and recovers slowly after it.
 
     Args:
-        is_added: for each sample, whether the guide was added to it. Elsewhere the source keeps its level, however high.
+        is_added: for each sample, whether the guide was added to it. Blocks without the guide are not limited.
     """
 
     def with_max_gains() -> Iterator[tuple[np.ndarray, float]]:
@@ -425,7 +425,7 @@ def _with_peaks(blocks: Iterator[np.ndarray], rate: int) -> Iterator[tuple[np.nd
     """Yield short blocks, each with its highest sample before or after encoding.
 
     AAC keeps the spectrum and not the waveform, so a harsh, clipped sound comes back with up to three times its peak. A trial
-    encoding measures that. It takes a tenth of the sound's duration, so ordinary sounds get none.
+    encoding measures that. It takes a tenth of the sound's duration, so it is skipped for ordinary sounds.
     """
     short_blocks = chain.from_iterable(map(_split, blocks))
     while batch := list(islice(short_blocks, _TRIAL_BLOCKS)):

@@ -42,7 +42,7 @@ class FrameIndex(NamedTuple):
 
 @once_per_file(8)
 def index_frames(path: Path) -> FrameIndex | None:
-    """Index a video, or return None if only decoding can tell its frames.
+    """Index a video, or return None if its frames can only be found by decoding.
 
     That is the case if the codec may hide frames, a packet is damaged, the first frame is not a keyframe, the timestamps go
     back, or there are more frames than the limit allows.

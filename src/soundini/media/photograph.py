@@ -1,4 +1,4 @@
-"""Read a photograph as a video in which every frame shows it, so that the rest of an edit need not tell them apart."""
+"""Read a photograph as a video of identical frames, so that the rest of an edit needs no special case for photographs."""
 
 import io
 import re
@@ -33,9 +33,9 @@ from soundini.media.video_info import Orientation, VideoInfo
 
 FRAME_RATE = Fraction(25)
 LONGEST_SIDE = 1920
-"""Pixels that a side of the video has at most. A larger photograph is scaled down."""
+"""Maximum side of the video in pixels. A larger photograph is downscaled."""
 _VIDEO_SIGNATURE = re.compile(rb"....ftyp(isom|mp4|qt  )|\x1aE\xdf\xa3", re.DOTALL)
-"""How most videos begin. Asking Pillow about them would load all of its plug-ins."""
+"""Magic bytes of most videos. Passing such a file to Pillow would make it load all of its plug-ins."""
 _USUAL_WHITE_LEVELS = (1, 255, 4095, 65535)
 """The values that stand for white in images of more than 8 bits."""
 _CICP = re.compile(rb"colrnclx\0(.)\0(.)|(?:\0\0\0\x04cICP|cicp\0\0\0\0)(.)(.)", re.DOTALL)
@@ -108,7 +108,7 @@ class Photograph(Video):
 
     @property
     def notes(self) -> Iterator[Message]:
-        """The warnings about what the video lacks of the photograph."""
+        """Warnings about properties of the photograph that the video loses."""
         if self._still.is_transparent:
             yield Message("{file}: its transparency is not in the output", {"file": self.info.path})
 
@@ -145,7 +145,7 @@ def open_footage(path: Path) -> Video:
 
 
 def open_again(info: VideoInfo, *, planes: str | None = None, side: int | None = None) -> Video:
-    """Open the video or the photograph that was read before. For the arguments, see :class:`Video`."""
+    """Reopen the video or the photograph that ``info`` describes. For the arguments, see :class:`Video`."""
     if info.is_photograph:
         return Photograph(info.path, info.frame_count or 1, side=side)
     return Video(info.path, planes=planes, side=side)
@@ -202,7 +202,7 @@ def _prepare(path: Path, image: Image.Image) -> _Still:
         image = Image.fromarray(_to_8_bits(path, np.asarray(image)))
     if image.has_transparency_data or image.mode not in ("RGB", "CMYK", "L"):
         image = image.convert("RGBA" if image.has_transparency_data else "RGB")
-    # Only even sides play everywhere.
+    # Some players need an even width and height.
     size = tuple(max(MIN_SIDE, round(scale * side) // 2 * 2) for side in (width, height))
     if scale == 1:
         image = image.crop((0, 0, size[0], size[1]))
@@ -220,12 +220,12 @@ def _prepare(path: Path, image: Image.Image) -> _Still:
 
 
 def _image_of_frame(path: Path, frame: AvFrame) -> Image.Image:
-    """Convert an image that FFmpeg has decoded to an upright one of 8 bits."""
-    is_deep = frame.format.components[0].bits > 8
-    if is_deep and _is_tiff(path):
+    """Convert a frame that FFmpeg has decoded to an upright 8-bit Pillow image."""
+    is_high_depth = frame.format.components[0].bits > 8
+    if is_high_depth and _is_tiff(path):
         levels = _to_8_bits(path, frame.to_ndarray())
     else:
-        gamma = 2.2 if is_deep and frame.color_trc == _LINEAR_TRANSFER else 1
+        gamma = 2.2 if is_high_depth and frame.color_trc == _LINEAR_TRANSFER else 1
         curve = np.linspace(0, 1, 2**16) ** (1 / gamma)
         samples = np.asarray(frame.to_ndarray(format="rgba64le"), np.uint16)
         levels = np.rint(255 * curve).astype(np.uint8)[samples]
@@ -253,7 +253,7 @@ def _is_tiff(path: Path) -> bool:
 
 
 def _to_8_bits(path: Path, samples: np.ndarray) -> np.ndarray:
-    """Scale samples to 8 bits. White is the usual level that fits the brightest samples, or else their own level."""
+    """Scale samples to 8 bits. White is the standard level that fits the brightest samples, or else their actual value."""
     if _is_tiff(path):  # both decoders guess from their size whether samples are signed or floats
         tags = Image.Exif()
         with path.open("rb") as file:
@@ -270,7 +270,7 @@ def _to_8_bits(path: Path, samples: np.ndarray) -> np.ndarray:
 
 
 def _to_srgb(image: Image.Image, profile: bytes | None) -> Image.Image:
-    """Convert the colours by the photograph's profile, if it has one that fits. Phones take photographs in Display P3."""
+    """Convert the colours by the photograph's profile, if it has a usable one. Phones take photographs in Display P3."""
     if profile:
         with suppress(ImageCms.PyCMSError, OSError):
             source = ImageCms.ImageCmsProfile(io.BytesIO(profile))

@@ -23,13 +23,13 @@ from soundini.media.video import Video
 PNG_NAME = re.compile(r"(\.frame-)?\d{6,}\.png", re.ASCII)
 _SOFTWARE = b"tEXtSoftware\0soundini"
 _MARK = re.compile(_SOFTWARE + rb"(?: (\d{10}))?")
-"""The mark of a mask also states the size of the file, because some programs keep the mark when they retouch an image."""
+"""A mask's mark includes the file size to detect retouching, because some programs keep text chunks when they save."""
 _MARK_SEARCH_BYTES = 100
 _PNG_HEADER_BYTES = 33
 """The mark is inserted after these bytes, as the second chunk."""
 _CHUNK_OVERHEAD_BYTES = 8
 _COLOR_TYPE_POSITION = 25
-"""The byte of a PNG that is 0 if the image is grey."""
+"""Offset of the colour type in a PNG, which is 0 for a grey image."""
 
 
 def png_name(number: int) -> str:
@@ -78,17 +78,17 @@ def exported_frames(files: Sequence[Path], video: Video, part: range) -> dict[in
     if not all(PNG_NAME.fullmatch(file.name) for file in files):
         return {}
     by_number = {int(file.stem): file for file in files}
-    rest = range(min(by_number), len(video))
-    if not (rest and part) or max(by_number) >= (numbers := _image_numbers(video, rest))[-1]:
+    tail = range(min(by_number), len(video))
+    if not (tail and part) or max(by_number) >= (numbers := _image_numbers(video, tail))[-1]:
         return {}
-    covers_part = rest.start == part.start and max(by_number) + 1 == numbers[len(part)]
+    covers_part = tail.start == part.start and max(by_number) + 1 == numbers[len(part)]
     if not (any(map(is_unchanged_export, files)) or (covers_part and len(files) != len(video))):
         return {}
     frames = {}
-    for frame, (number, following) in zip(rest, pairwise(numbers), strict=True):
-        skipped = files[0].with_name(hidden_mask_name(frame))
-        if number == following and skipped.is_file():
-            frames[frame] = skipped
+    for frame, (number, following) in zip(tail, pairwise(numbers), strict=True):
+        hidden_mask = files[0].with_name(hidden_mask_name(frame))
+        if number == following and hidden_mask.is_file():
+            frames[frame] = hidden_mask
         elif number in by_number:
             frames[frame] = by_number[number]
     return frames
@@ -104,7 +104,7 @@ def _image_numbers(video: Video, part: range) -> Sequence[int]:
 
 
 def images_until(time: Fraction, rate: Fraction) -> int:
-    """Count the images of a folder up to the time at which a frame ends. The first frame always gets one."""
+    """Count the images that a sequence at ``rate`` needs up to ``time``, the end of a frame. The first frame always gets one."""
     return max(1, round(time * rate))
 
 
@@ -123,8 +123,8 @@ def check_folder(folder: Path, inputs: Iterable[str | Path]) -> None:
 
 
 def check_no_images_lost(folder: Path, video: Video, part: range, *, are_masks: bool) -> None:
-    """Refuse to replace a folder with images that the new export would not make again: other frames, or the other kind."""
-    if not part:  # reading the part says what is wrong
+    """Refuse to replace a folder if the new export lacks some of its frames, or would swap masks for a layer or vice versa."""
+    if not part:  # an empty range is reported when it is read
         return
     new_numbers = range(part.start, _image_numbers(video, part)[-1])
     for file in files_in(folder):

@@ -22,7 +22,7 @@ from soundini.media.meter import Level, LevelMeter, without_offset
 from soundini.media.opening import contents_of
 
 _NAMING_TAGS = ("title", "genre", "comment", "description", "keywords")
-"""Tags that may say what a sound is."""
+"""Metadata tags that may describe the content of a sound."""
 _CANCELLED_POWER = 0.25
 """Channels cancel each other if their mean has less than this fraction of their power."""
 _CANCEL_CHECK_SECONDS = 0.25
@@ -107,7 +107,7 @@ class Sound:
         if not cancelled.any():
             return Sound(mean[None], self.sample_rate)
         loudest = self.samples[int((powers * lengths * cancelled).sum(1).argmax())]
-        sounding = powers.sum(0) > 0  # in silence the neighbours decide
+        sounding = powers.sum(0) > 0  # silent blocks are interpolated from their neighbours
         centres = (starts + lengths / 2)[sounding]
         weights = cancelled[sounding].astype(float)
         weight = np.interp(np.arange(len(mean)), centres, weights)
@@ -209,7 +209,7 @@ class _BlockCollector:
         self.has_early_sound = False
 
     def has_needed(self) -> bool:
-        """Return whether everything that is needed has been read."""
+        """Return whether the first ``needed`` seconds have been read, so that later damage does not matter."""
         return self._needed is not None and self.until > 0 and self.until >= self._needed
 
     def add(self, block: SoundBlock) -> None:
@@ -307,7 +307,7 @@ def fit_sound(
 
     Output time t plays sound time ``t - offset_s``. So with a positive offset the sound starts later, after silence, and with a
     negative one its beginning is skipped. With ``loop``, the sound repeats without end before and after that time, and each
-    round is as long as the sound. The gain is applied last. Nothing is clipped.
+    repetition is as long as the sound. The gain is applied last. Nothing is clipped.
     """
     if duration_s < 0:
         raise ValueError(f"duration_s must be at least 0, not {duration_s}")

@@ -34,24 +34,24 @@ from soundini.media.pyav import as_fraction, frames_of, packets_of
 from soundini.media.video_info import VideoInfo, cropper, read_info, stream_duration, video_stream
 
 LARGE = 500_000
-"""Pixels of a frame from which decoding takes a good part of the time of a preview."""
+"""Minimum pixels per frame of a large video, whose decoding takes a significant part of a preview's time."""
 _MIN_SEEK_FRAMES = 24
-"""Seeking pays only if at least this many frames come before the first requested one."""
+"""Minimum start frame for seeking. For earlier frames, decoding from the beginning is as fast."""
 _MAX_DECODED_PIXELS = 2**25
-"""Pixels of all frames that the decoder's threads hold at once: four frames of 4K, of 12 MB or more each."""
+"""Maximum total pixels of the frames that the decoder's threads hold at once: four 4K frames, of 12 MB or more each."""
 _FAST_DECODING = {"skip_frame": "noref", "skip_loop_filter": "all"}
 """Decoder options that halve its time. Their artefacts do not show in a thumbnail."""
 _ALPHA_DECODERS = {"vp8": "libvpx", "vp9": "libvpx-vp9"}
 """Decoders that keep the alpha channel of WebM, which FFmpeg's own decoders drop."""
 _FORMATS_WITHOUT_PTS = {"avi", "asf"}
-"""Containers that store no display times. Those that FFmpeg guesses for B-frames go back, although the file is whole."""
+"""Containers without presentation timestamps. FFmpeg's guesses for B-frames can jump backwards even in an intact file."""
 _STANDARD_RATES = (
     *map(Fraction, (1, 2, 5, 10, 12, 15, 24, 25, 30, 50, 60)),
     *(Fraction(rate * 1000, 1001) for rate in (24, 30, 60)),
 )
 """Frame rates that editing programs support."""
 _RATE_TOLERANCE = 0.01
-"""Fraction by which a measured rate may differ from a standard one and still count as it."""
+"""Maximum relative difference at which a measured frame rate is rounded to a standard one."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -135,7 +135,7 @@ class Video:
             self._containers.pop().close()
 
     def __len__(self) -> int:
-        """Count the frames. The video is decoded only if its packets do not show their number."""
+        """Count the frames. The video is decoded only if its packets cannot be indexed."""
         return self._frame_count
 
     def __bool__(self) -> bool:
@@ -147,7 +147,7 @@ class Video:
         return sum(1 for _ in self._timed_frames(0)) if index is None else index.length
 
     def times(self) -> Iterator[Fraction]:
-        """Yield the time of every frame, in seconds. The video is decoded only if its packets do not show the times."""
+        """Yield the time of every frame, in seconds. The video is decoded only if its packets have no usable timestamps."""
         index = index_frames(self.info.path)
         if index is None or not index.pts:
             return (timed.time for timed in self._timed_frames(0))
@@ -163,9 +163,9 @@ class Video:
 
     @cached_property
     def even_rate(self) -> Fraction | None:
-        """The constant rate at which an image sequence can show unevenly spaced frames, or None if they are evenly spaced.
+        """The constant rate at which to export a variable-rate video as an image sequence, or None if the rate is constant.
 
-        At this rate, a frame that stays longer needs several images. That may be the last frame alone, as in many GIFs.
+        At this rate, a frame of longer duration needs several images. That may be the last frame alone, as in many GIFs.
         """
         times = list(self.times())
         steps = sorted(later - time for time, later in pairwise(times))
@@ -174,7 +174,7 @@ class Video:
         median = steps[len(steps) // 2]
         too_long = median * 3 / 2
         if steps[0] <= median / 2 or steps[-1] >= too_long:
-            # The very shortest steps may be errors of the clock.
+            # The very shortest steps may be timestamp jitter.
             return _nearest_standard_rate(steps[len(steps) // 10])
         stated = self.info.duration  # it may be the sound's, but saves decoding in most files
         if (stated is not None and stated - times[-1] < too_long) or self.end - times[
@@ -214,14 +214,14 @@ class Video:
             )
 
     def near(self, times: Sequence[float]) -> Generator[np.ndarray]:
-        """Yield a frame ``uint8 [H, W, 3]`` near each of some rising times, quickly, for thumbnails.
+        """Yield an approximate frame ``uint8 [H, W, 3]`` for each of some ascending times, quickly, for thumbnails.
 
-        It is the next frame, or the previous keyframe if the times are far apart. In a large video, frames on which no others
-        depend are skipped. A damaged file may yield fewer frames.
+        It is the next frame, or the previous keyframe if the times are far apart. In a large video, non-reference frames are
+        skipped. A damaged file may yield fewer frames.
         """
         info = self.info
         pixels = info.width * info.height
-        # Times count as far apart from 0.5 s in 4K, and from 2 s in small videos.
+        # Only keyframes are decoded if the times are over 0.5 s apart in 4K, or over 2 s in small videos.
         takes_keyframes = len(times) < 2 or times[1] - times[0] > np.clip(2e6 / pixels, 0.5, 2)
         to_sdr = SdrConverter(info.hdr)
         converter = ColorConverter(info.color, info.width, info.height)
@@ -252,7 +252,7 @@ class Video:
         """Yield frames ``start`` to ``stop - 1``, decoded from the last keyframe before them if the index knows one."""
         index = index_frames(self.info.path) if start >= _MIN_SEEK_FRAMES else None
         if index and (keyframe := max((n for n in index.keyframes if n <= start), default=0)):
-            with suppress(_SeekError):  # it comes before the first frame, so none is yielded twice
+            with suppress(_SeekError):  # raised before any frame is yielded, so none repeats
                 yield from self._read(start, stop, keyframe, index.pts[keyframe])
                 return
         yield from self._read(start, stop, 0, None)
@@ -266,9 +266,9 @@ class Video:
         self._containers.add(container)
         try:
             stream = video_stream(container, info.path)
-            most_threads = max(1, _MAX_DECODED_PIXELS // (info.width * info.height))
+            max_threads = max(1, _MAX_DECODED_PIXELS // (info.width * info.height))
             stream.codec_context.thread_type = "AUTO"
-            stream.codec_context.thread_count = min(thread_count(), most_threads)
+            stream.codec_context.thread_count = min(thread_count(), max_threads)
             decoded = self._decode(container, stream, keyframe, keyframe_pts)
             for timed in self._add_times(decoded, keyframe):
                 if timed.number >= start:
@@ -281,30 +281,30 @@ class Video:
 
     def _add_times(self, frames: Iterator[AvFrame], first_number: int) -> Iterator[_TimedFrame]:
         """Give each frame its time and its duration. A frame is held back until the next one shows how long it lasts."""
-        held: _TimedFrame | None = None
+        pending: _TimedFrame | None = None
         shift = -self.info.start_time
         has_seen_stamp = False
         try:
             for number, frame in enumerate(frames, first_number):
-                time = Fraction(0) if held is None else held.time + held.duration
+                time = Fraction(0) if pending is None else pending.time + pending.duration
                 if (stamp := self._timestamp(frame)) is not None:
-                    goes_back = held and stamp + shift < held.time - MAX_STEP_BACK_SECONDS
+                    goes_back = pending and stamp + shift < pending.time - MAX_STEP_BACK_SECONDS
                     if goes_back and contents_of(self.info.path).format not in _FORMATS_WITHOUT_PTS:
                         raise joined_error(self.info.path)
-                    if held and (goes_back or not has_seen_stamp):
+                    if pending and (goes_back or not has_seen_stamp):
                         shift = time - stamp
                     has_seen_stamp = True
                     time = stamp + shift
-                if held:
-                    time = max(time, held.time + self.info.time_base)
-                    yield held._replace(duration=time - held.time)
-                held = _TimedFrame(number, frame, time, self._stated_duration(frame))
+                if pending:
+                    time = max(time, pending.time + self.info.time_base)
+                    yield pending._replace(duration=time - pending.time)
+                pending = _TimedFrame(number, frame, time, self._stated_duration(frame))
         except MediaError:
-            if held:  # this frame is whole, and may be the last one that is wanted
-                yield held
+            if pending:  # this frame is intact, and may be the last one that is wanted
+                yield pending
             raise
-        if held:  # empty packets at the end of the file may have lengthened the last frame
-            yield held._replace(duration=self._stated_duration(held.frame))
+        if pending:  # empty packets at the end of the file may have lengthened the last frame
+            yield pending._replace(duration=self._stated_duration(pending.frame))
 
     def _decode(
         self, container: InputContainer, stream: VideoStream, number: int, sought_pts: int | None
@@ -316,7 +316,7 @@ class Video:
         idle = IdleTimeout(self.info.path)
         crop = cropper(stream)
         decoder = (_alpha_decoder(stream) if self._alpha else None) or stream
-        # The segments of a broadcast number their packets anew, which FFmpeg reports as damage.
+        # MPEG-TS segments restart their packet counters, which FFmpeg reports as damage.
         trusts_packet_flags = container.format.name != "mpegts"
         try:
             if sought_pts is not None:
@@ -393,7 +393,7 @@ class Video:
         return None if frame.pts is None else frame.pts * time_base
 
     def _stated_duration(self, frame: AvFrame) -> Fraction:
-        """Return the seconds that the file states for a frame, or else those of the frame rate."""
+        """Return the seconds that the file states for a frame, with one period of the frame rate as the fallback."""
         stated = frame.duration * as_fraction(frame.time_base, self.info.time_base)
         return stated or 1 / self.info.frame_rate
 

@@ -46,14 +46,14 @@ FieldOrder = Literal["tff", "bff"]
 _DEFAULT_FPS = Fraction(25)
 _MAX_FPS = 1000
 _MAX_PIXEL_ASPECT = 4
-"""Widest pixel that is shown, as its width over its height. A damaged file may claim any."""
+"""Maximum pixel aspect ratio that is applied for display. A damaged file may state any value."""
 _MIN_SEQUENCE_IMAGES = 3
-"""Images from which an image file counts as a video. A photograph may hold a smaller copy of itself."""
+"""Minimum number of images for an image file to be treated as a video. A photograph may embed a thumbnail as a second image."""
 _USED_TAGS = ("comment", "date", "creation_time", "location")
 _APPLE_LOCATION = "com.apple.quicktime.location.iso6709"
 _APPLE_DATE = "com.apple.quicktime.creationdate"
 _TIMECODE_TRACK = re.compile(rb"tmcd\0{7}\x01.{8}(.{4})(.{4})", re.DOTALL)
-"""QuickTime's description of a timecode track, with the ticks of a second and the ticks of a frame."""
+"""QuickTime's description of a timecode track. It captures the ticks per second and the ticks per frame."""
 
 
 class Orientation(NamedTuple):
@@ -95,11 +95,11 @@ class FrameFormat:
 
     Attributes:
         width: Pixels, as displayed. The same holds for the height.
-        frame_rate: Frames a second; the average if the rate varies.
+        frame_rate: Frames per second; the average if the rate varies.
         time_base: Seconds per tick of the timestamps.
         sample_aspect_ratio: The width of a pixel over its height.
         about: Metadata such as ``creation_time``, by FFmpeg's names.
-        timecode_rate: Frames a second that the timecode counts, if the file states them.
+        timecode_rate: Frame rate of the timecode, if the file states one.
     """
 
     width: int
@@ -113,7 +113,7 @@ class FrameFormat:
 
     @property
     def nominal_rate(self) -> Fraction:
-        """The rate that an output states and that its timecode counts. Dropped frames lower only the average rate."""
+        """The frame rate in an output's header and timecode. Unlike the average rate, it is not lowered by dropped frames."""
         rate = Fraction(self.frame_rate)
         counted = self.timecode_rate or rate
         return counted if counted > rate * 2 / 3 else rate  # some timecodes count pairs of frames
@@ -292,7 +292,7 @@ def _first_frame(container: InputContainer, stream: VideoStream, path: Path) -> 
 
 
 def _frame_rate(stream: VideoStream) -> Fraction:
-    """Return the first stated rate that is plausible. Raw DV states the ticks of its clock as its average rate."""
+    """Return the first stated rate that is plausible. Raw DV states its clock rate as its average rate."""
     rates = stream.average_rate, stream.guessed_rate, stream.base_rate
     return next((as_fraction(rate) for rate in rates if rate and rate <= _MAX_FPS), _DEFAULT_FPS)
 
@@ -357,8 +357,8 @@ def _nearest_h264_format(info: VideoInfo) -> str:
         has_all_columns, has_all_rows = planar.chroma_width(4) == 4, planar.chroma_height(4) == 4
         chroma = "444" if has_all_columns else "422" if has_all_rows else "420"
         depth = "10le" if planar.components[0].bits > 8 else ""
-    is_turned_422 = chroma == "422" and info.orientation.transpose
-    if is_turned_422 or info.width % 2 or (chroma == "420" and info.height % 2):
+    is_rotated_422 = chroma == "422" and info.orientation.transpose
+    if is_rotated_422 or info.width % 2 or (chroma == "420" and info.height % 2):
         chroma = "444"
     return f"yuv{chroma}p{depth}"
 

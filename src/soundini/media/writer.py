@@ -1,4 +1,4 @@
-"""Write frames and their sound to an MP4, which appears whole or not at all.
+"""Write frames and their sound to an MP4 file, atomically.
 
 Frames are converted to YUV and encoded in background threads, so the caller can already edit the next ones.
 """
@@ -34,11 +34,11 @@ from soundini.media.video_info import FieldOrder, FrameFormat
 
 _MAX_THREADS = 4
 _MAX_ENCODED_PIXELS = 3 * 1920 * 1080
-"""Pixels of all frames that x264's threads work on at once. The output depends on their number, so the cores must not set it."""
+"""Pixel budget that sets x264's thread count. The output depends on that count, so it must not follow the number of cores."""
 _MAX_QUEUED_PIXELS = 8 * 1920 * 1080
-"""Pixels of all frames by which the encoder may lag behind the caller."""
+"""Maximum total pixels of the frames that are queued for the encoder."""
 _HELD_FRAMES = 2
-"""Frames that wait before they are encoded, because the last ones of a video may have to be P-frames."""
+"""Number of frames that are buffered before encoding, because the last ones of a video may have to be forced to P-frames."""
 _DATE_TAGS = ("date", "creation_time")
 _TIMECODE = re.compile(r"(\d\d):([0-5]\d):([0-5]\d)([:;.])(\d{1,3})", re.ASCII)
 _MAX_TIMECODE_FPS = 255
@@ -53,8 +53,8 @@ class VideoWriter:
     Args:
         path: The output, which must end in ``.mp4``.
         like: The size, rate, time base and colours to write, such as a video's ``info``.
-        pixel_format: See :func:`soundini.media.video_info.kept_format`. The default is ``yuv420p``, which everything plays. That
-            format needs even sides, so the last column or row of an odd frame is repeated.
+        pixel_format: See :func:`soundini.media.video_info.kept_format`. The default is ``yuv420p``, which all players support.
+            It needs even sides, so the last column or row of an odd frame is repeated.
         crf: Quality from 0 (lossless) to 51; 18 is visually lossless.
         preset: x264's trade of time for size, ``ultrafast`` to ``veryslow``.
         audio: ``guide`` writes ``sound``, ``source`` writes all tracks of ``audio_source``, and ``mix`` also mixes ``sound`` into
@@ -169,7 +169,7 @@ class VideoWriter:
         Args:
             rgb: ``uint8 [H, W, 3]`` of the size of ``like``.
             time: Its second in the output, at least 0 and later than that of the previous frame.
-            duration: Seconds for which it is shown, by default those of the frame rate. Only the last frame's duration counts.
+            duration: Seconds for which it is shown, by default 1 / frame rate. Only the last frame's duration matters.
             source: The source frame with its planes, so that pixels which the edit has not changed keep their exact samples.
         """
         like = self._like
@@ -290,8 +290,8 @@ def timecode_of(like: FrameFormat, start: Fraction, default: str = "") -> dict[s
 def timecode_after(timecode: str, frames: int, rate: Fraction) -> str:
     """Return the timecode some frames later, or an empty string if the timecode is not valid for the rate.
 
-    A semicolon marks a drop-frame timecode, which skips the first numbers of each minute but every tenth: two at 30 frames a
-    second (SMPTE 12M-1).
+    A semicolon marks a drop-frame timecode, which skips the first frame numbers (two at 30 fps) of each minute except every
+    tenth minute (SMPTE 12M-1).
     """
     match = _TIMECODE.fullmatch(timecode)
     fps = round(rate)

@@ -31,7 +31,7 @@ _SIREN_HARMONICS = ((1, 1.0), (2, 0.35), (3, 0.4), (4, 0.08), (5, 0.12))  # numb
 
 
 def applause(seconds: float, seed: int = 0) -> Sound:
-    """Synthesise a hall in which each pair of hands has its own pace, pitch and distance."""
+    """Synthesise applause in a hall. Each person claps at their own pace, pitch and distance."""
     rng = np.random.default_rng(seed)
     samples = 0.003 * band_noise(rng, round(seconds * RATE), 100, 3000)
     time = sample_times(0.06)
@@ -68,7 +68,7 @@ def night(seconds: float, seed: int = 0) -> Sound:
 
 
 def fireworks(seconds: float, seed: int = 0, hits: Onsets = None) -> Sound:
-    """Synthesise bangs that echo between houses, and stars that crackle after them."""
+    """Synthesise bangs that echo between houses, each followed by crackling."""
     rng = np.random.default_rng(seed)
     samples = 0.012 * band_noise(rng, round(seconds * RATE), 40, 3000)
     time = sample_times(1.5)
@@ -90,7 +90,7 @@ def fireworks(seconds: float, seed: int = 0, hits: Onsets = None) -> Sound:
 
 
 def siren(seconds: float, seed: int = 0) -> Sound:
-    """Synthesise a wail in a street: it rises quickly and falls slowly."""
+    """Synthesise a siren in a street, whose pitch rises quickly and falls slowly."""
     rng = np.random.default_rng(seed)
     time = sample_times(seconds)
     cycle = (time / _WAIL_SECONDS + rng.uniform(0, 0.1)) % 1
@@ -142,11 +142,11 @@ def birds(seconds: float, seed: int = 0) -> Sound:
 def _bird_note(rng: np.random.Generator) -> np.ndarray:
     """Generate a whistle that glides, bends and warbles."""
     time = sample_times(rng.uniform(0.05, 0.15))
-    part = time / time[-1]
-    octaves = rng.uniform(-0.8, 0.5) * (part - 0.5) + rng.uniform(-0.3, 0.4) * np.sin(np.pi * part)
+    t = time / time[-1]
+    octaves = rng.uniform(-0.8, 0.5) * (t - 0.5) + rng.uniform(-0.3, 0.4) * np.sin(np.pi * t)
     octaves += rng.uniform(0, 0.06) * np.sin(2 * np.pi * rng.uniform(40, 110) * time)
     whistle = _tone(rng.uniform(2600, 4800) * 2**octaves, ((1, 1.0), (2, 0.05)))
-    return whistle * np.sin(np.pi * part**0.7) ** 2
+    return whistle * np.sin(np.pi * t**0.7) ** 2
 
 
 def _tone(pitch: np.ndarray, harmonics: tuple[tuple[int, float], ...]) -> np.ndarray:

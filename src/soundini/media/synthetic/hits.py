@@ -24,7 +24,7 @@ _DOOR_MODES = (
     (470, 0.02, 0.6),
     (830, 0.012, 0.4),
 )
-"""For each vibration of a wooden door: its pitch in Hz, its decay time in seconds, and its level."""
+"""For each resonance of a wooden door: its pitch in Hz, its decay time in seconds, and its level."""
 _KNOCK_GAP_SECONDS = (0.45, 0.45, 1.0)
 _SECONDS_BETWEEN_PANES = 2.2
 _SHARDS_PER_PANE = 130
@@ -45,7 +45,7 @@ def gust(seconds: float, seed: int = 0) -> Sound:
 
 
 def explosion(seconds: float, seed: int = 0, hits: Onsets = None) -> Sound:
-    """Synthesise blasts, each with a bright front and a long, low tail."""
+    """Synthesise blasts, each with a bright attack and a long, low tail."""
     rng = np.random.default_rng(seed)
     samples = np.zeros(round(seconds * RATE))
     time = sample_times(3.0)
@@ -128,7 +128,7 @@ def _ring(time: np.ndarray, pitch: float, decay: float) -> np.ndarray:
 
 
 def _low_noise(rng: np.random.Generator, count: int, corner: float) -> np.ndarray:
-    """Generate noise of unit variance that falls by 12 dB an octave above a corner in Hz."""
+    """Generate noise of unit variance that falls by 12 dB per octave above the ``corner`` frequency in Hz."""
     spectrum = np.fft.rfft(rng.standard_normal(count))
     noise = np.fft.irfft(spectrum / (1 + (np.fft.rfftfreq(count, 1 / RATE) / corner) ** 2), count)
     return noise / noise.std()

@@ -6,9 +6,9 @@ from soundini.media.sound import Sound
 from soundini.media.synthetic.sounds import RATE, Onsets, band_noise, normalised
 
 TEMPO = 124.0
-"""Beats a minute. The first beat is at second 0."""
+"""Beats per minute. The first beat is at second 0."""
 _BARS = ("groove", "groove", "break", "build", "drop", "drop", "drop", "drop")
-"""What each bar plays. The sequence repeats."""
+"""The section of the piece that each bar belongs to. The sequence repeats."""
 _CHORDS = ((0, 3, 7), (-4, 0, 3), (3, 7, 10), (-2, 2, 5))  # Am, F, C and G, in semitones from A
 _A_HZ = 220.0
 _HARMONICS = 8

@@ -22,7 +22,7 @@ _MAX_BUBBLE_HZ = 2000.0
 
 
 Onsets = Sequence[float] | None
-"""The seconds at which a sound has its onsets, such as bangs or knocks, or None for its default rhythm."""
+"""The times in seconds of a sound's onsets (its ``hits``), such as bangs or knocks, or None for its default rhythm."""
 
 
 def band_noise(

@@ -30,7 +30,7 @@ SYNTHETIC: dict[str, Callable[..., Sound]] = {
     "sparks": hits.sparks,
 }
 _LOOP_SECONDS = 30.0
-"""A longer sound without onsets repeats after this time."""
+"""Maximum length to synthesise for a sound without onsets. A longer sound is looped."""
 
 
 def sound_of(effect: str, seconds: float, times: Sequence[float], seed: int) -> Sound:

@@ -24,7 +24,7 @@ _SUITE_FILE = "suite.yaml"
 
 
 def make_builtin(folder: Path) -> Path:
-    """Write the suite with its clips and sounds, and return its file. A file that has the right content is left as it is."""
+    """Write the suite with its clips and sounds, and return the suite's file. Unchanged files are not rewritten."""
     folder.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=folder) as name:
         draft = Path(name)

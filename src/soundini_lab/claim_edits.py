@@ -1,7 +1,7 @@
 """Make and measure the edits by which the paper's claims are checked.
 
 A *variant* is one way to edit a case (a clip with its sounds): a method, a scenario of the sound, and perhaps a loss that is
-switched off. L_SG, L_DSG, L_flow and L_back are the paper's four losses. *Aids* are our additions to its loop.
+switched off. L_SG, L_DSG, L_flow and L_back are the paper's four losses. *Aids* are our additions to its sampling loop.
 """
 
 from collections import deque
@@ -38,7 +38,7 @@ from soundini_lab.steadiness import measure_film
 Results = Mapping[tuple[Case, str], Figures]
 TEMPORAL_AIDS = ("warped_noise", "share_gradient", "flow_on_xstart", "natural_motion")
 _FRAME_BY_FRAME = {"lambda_flow": 0, "lambda_directional": 0, "shared_start": False}
-"""The baselines have neither the losses nor the noise that tie the paper's frames together."""
+"""Settings for the baselines: without the losses and the shared noise that keep the paper's frames consistent."""
 _BASELINE_SETTINGS = {"blended__candidates": 1, "atlases__steps": 150}
 _MASK_BLUR = 2
 """Blur of the mask in pixels. Beyond a hard edge no pixel changes, so L_back can only be measured in a soft one."""
@@ -53,7 +53,7 @@ _RIGHT_ANSWERS = {
     "crickets": {"Cricket"},
     "rooster": {"Crowing, cock-a-doodle-doo"},
 }
-"""For each kind of sound, the effects or classes in the table of sounds that count as heard correctly."""
+"""For each kind of sound, the effects and sound classes that are accepted as a correct classification."""
 
 
 @dataclass(frozen=True)
@@ -61,7 +61,7 @@ class Variant:
     """A way to edit a case.
 
     Args:
-        off: the weight of a loss that is set to 0, if any.
+        off: settings that switch off a loss, if any.
         method: ``pipeline`` for the published loop, ``source`` for no edit, or a baseline.
         aided: whether the loop gets our temporal aids. All variants get the aids that act within one frame.
         told: whether the edit is given the true classes of a changing sound, so that the classifier cannot err.
@@ -123,14 +123,14 @@ def variants_of(case: Case) -> list[str]:
 
 @dataclass(frozen=True)
 class Examiner:
-    """Makes and measures edits, and keeps the results in a folder so that a run can be resumed."""
+    """A runner that makes and measures edits, and caches the results in a folder so that a run can be resumed."""
 
     pipe: SoundiniPipeline
     judge: Judge
     folder: Path
 
     def figures(self, case: Case, name: str) -> Figures:
-        """Edit and measure a case by one of :data:`VARIANTS`, unless its figures are stored for the same models and settings."""
+        """Edit a case with one of :data:`VARIANTS` and return its metrics. They are cached for the same models and settings."""
         variant = VARIANTS[name]
         made_by = {
             "version": __version__,
@@ -149,7 +149,7 @@ class Examiner:
         return write_figures(path, made_by, figures | {"shown": frames_file.name})
 
     def _examine(self, case: Case, variant: Variant) -> tuple[Figures, dict[str, np.ndarray]]:
-        """Return the figures of an edit, and the arrays for :func:`stored_frames`."""
+        """Return the metrics of an edit, and the arrays for :func:`stored_frames`."""
         source, regions, fps = read_film(case, variant.scenario)
         masks = np.stack([cv2.GaussianBlur(x, (0, 0), _MASK_BLUR) for x in regions]).clip(0, 1)
         pipe = copy(self.pipe)
@@ -187,7 +187,7 @@ class Examiner:
     def _measure_content(
         self, kinds: tuple[str, str], edited: np.ndarray, regions: np.ndarray
     ) -> dict[str, float]:
-        """Measure whether the first and the last frame show their sounds, and the paper's figure for consistency."""
+        """Measure whether the first and the last frame show their sounds, and the paper's frame consistency."""
         judge = self.judge.with_other_sounds() if OTHER_SENTENCES.keys() & kinds else self.judge
         probabilities = judge.probabilities(
             judge.region(edited[_FIRST_AND_LAST], regions[_FIRST_AND_LAST])
@@ -208,7 +208,7 @@ class Examiner:
 
 
 def stored_frames(folder: Path, figures: Figures) -> dict[str, np.ndarray]:
-    """Read the ``edited`` frames and the ``region`` that belong to some figures of an :class:`Examiner`."""
+    """Read the ``edited`` frames and the ``region`` that an :class:`Examiner` stored with these metrics."""
     return load_file(folder / figures["shown"])
 
 
@@ -223,13 +223,13 @@ def _speeds(
 
 
 def _true_classes(kinds: tuple[str, str], border: float) -> str:
-    """Write a change of sound at the second ``border`` as a value of ``heard_as``, which calls a rooster "crowing"."""
+    """Format a change of sound at ``border`` seconds for the argument ``heard_as``, in which a rooster is called "crowing"."""
     first, last = (kind.replace("rooster", "crowing") for kind in kinds)
     return f"0s:{first},{border:.3f}s:{last}"
 
 
 def _is_misheard(kinds: tuple[str, str], timeline: Timeline) -> bool:
-    """Return whether the first or the last frame is taken for another sound than its own."""
+    """Return whether the sound at the first or the last frame is misclassified."""
     looks = (timeline.sound.look[end] for end in _FIRST_AND_LAST)
     heard = ({look.treatment, getattr(look, "name", "")} for look in looks)
     return any(
@@ -245,7 +245,7 @@ def _run_baseline(
     masks: np.ndarray,
     timeline: Timeline,
 ) -> np.ndarray:
-    """Edit with the pipeline's crop, stages, targets, start and compositing. VQGAN+CLIP gets as many steps as the loop."""
+    """Run a baseline with the pipeline's crop, stages, targets, start and compositing. VQGAN+CLIP gets the same step count."""
     pack, config, tuning, seed = pipe.pack, pipe.config, TUNINGS["other"], draw_seed(seed)
     if timeline.tuning.stages:
         config, tuning = with_steps_for(timeline.tuning, config), timeline.tuning

@@ -31,7 +31,7 @@ def vote_table(results: Results, folder: Path) -> list[list[str]]:
         for case in dict.fromkeys(case for case, _ in results):
             names = rng.sample(contest, 2)
             edits = [results[case, name] for name in names]
-            # Other settings give another name, so that no vote counts for an image that the voter has not seen.
+            # The name depends on the settings, so that old votes are not applied to a changed image.
             file = f"{short_hash({'of': [each['shown'] for each in edits]})[:8]}-{case.kind}.png"
             image = np.vstack([_in_two_rows(stored_frames(folder, x)["edited"]) for x in edits])
             make_folder_of(path := folder / "pairs" / file)

@@ -25,10 +25,10 @@ from soundini_lab.steadiness import measure_film
 
 HEADER = ["claim", "measure", "ours", "control", "difference", "films differ by", "named", "holds"]
 MIN_VISIBLE_CHANGE = 2.0
-"""Mean difference in grey levels below which two films look alike."""
+"""Minimum mean difference in grey levels for two edits to look different."""
 MIN_RECOGNISED_SHARE = 1 / 3
-"""Share of the edited frames whose sound SigLIP has to guess, before a claim about their content can hold. It chooses among
-nine classes, or thirteen for the other sounds."""
+"""Minimum fraction of edited frames that SigLIP must classify correctly for a claim about content to hold. It chooses among nine
+classes, or thirteen in the scenario ``other``."""
 LEGEND = f"""These are means over all cases, with the 95 % interval of their paired differences. A claim is unclear if that
 includes 0. It has no visible effect if the films, or two measures in grey levels, differ by less than {MIN_VISIBLE_CHANGE:g}.
 A claim about what the films show is not recognised if SigLIP names less than {MIN_RECOGNISED_SHARE:.2f} of our frames."""
@@ -61,7 +61,7 @@ PARTS = {
     "a whole frame under water": "whole frame",
     "other sounds": "other sound",
 }
-"""One variant for each part of the test. All variants of a part have the same sounds."""
+"""For each part of the test, a representative variant. All variants of a part have the same sounds."""
 _IN_GREY_LEVELS = ("last_change", "outside")
 _CONTENT_METRICS = ("probability", "named", "clip")
 _MOTION_METRICS = ("steadiness", "motion", "detail")
@@ -73,7 +73,7 @@ class Claim:
     """A metric that should be larger (``sign`` 1) or smaller (-1) with one variant than with another.
 
     Args:
-        other_metric: what is measured of the other variant, if it is not ``metric``.
+        other_metric: the metric of the variant ``other``, if it differs from ``metric``.
     """
 
     words: str
@@ -139,7 +139,7 @@ def verdict(
 
     Args:
         visible: how far the compared edits differ, in grey levels.
-        named: share of our frames whose sound the judge recognises.
+        named: fraction of the frames of the variant ``ours`` that SigLIP classifies correctly.
     """
     if visible < MIN_VISIBLE_CHANGE:
         return "no visible effect"
@@ -154,16 +154,16 @@ def table(results: Results, folder: Path) -> list[list[str]]:
     """Make a row for each claim that has at least two cases."""
     rows = [HEADER]
     for claim in CLAIMS:
-        films, controls = _figures_of(results, claim.ours), _figures_of(results, claim.other)
-        if len(films) < 2:
+        edits, controls = _figures_of(results, claim.ours), _figures_of(results, claim.other)
+        if len(edits) < 2:
             continue
-        named = statistics.fmean(each["named"] for each in films)
+        named = statistics.fmean(each["named"] for each in edits)
         is_about_content = claim.metric in _CONTENT_METRICS
-        ours = [each[claim.metric] for each in films]
+        ours = [each[claim.metric] for each in edits]
         others = [each[claim.other_metric or claim.metric] for each in controls]
         difference, uncertainty = paired_difference(ours, others)
-        apart = math.inf if claim.other_metric else _distance(films, controls, folder)
-        visible = abs(difference) if claim.metric in _IN_GREY_LEVELS else apart
+        distance = math.inf if claim.other_metric else _distance(edits, controls, folder)
+        visible = abs(difference) if claim.metric in _IN_GREY_LEVELS else distance
         digits = 3 if claim.metric in ("clip", "consistency", "outside") else 2
         cells = [
             claim.words,
@@ -171,7 +171,7 @@ def table(results: Results, folder: Path) -> list[list[str]]:
             f"{statistics.fmean(ours):.{digits}f}",
             f"{statistics.fmean(others):.{digits}f}",
             f"{difference:+.{digits}f} ± {uncertainty:.{digits}f}",
-            "" if claim.other_metric else f"{apart:.1f}",
+            "" if claim.other_metric else f"{distance:.1f}",
             f"{named:.2f}" if is_about_content else "",
             verdict(
                 claim.sign * difference, uncertainty, visible, named if is_about_content else 1
@@ -185,17 +185,17 @@ def _figures_of(results: Results, variant: str) -> list[Figures]:
     return [figures for (_, name), figures in results.items() if name == variant]
 
 
-def _distance(films: list[Figures], controls: list[Figures], folder: Path) -> float:
+def _distance(edits: list[Figures], controls: list[Figures], folder: Path) -> float:
     """Return the mean difference of two edits inside their regions, in grey levels."""
-    stored = ((stored_frames(folder, each) for each in some) for some in (films, controls))
+    stored = ((stored_frames(folder, each) for each in some) for some in (edits, controls))
     return statistics.fmean(
         cv2.absdiff(a["edited"], b["edited"])[a["region"]].mean()
         for a, b in zip(*stored, strict=True)
     )
 
 
-def film_table(results: Results, real: Mapping[str, tuple[np.ndarray, float]]) -> list[list[str]]:
-    """Put the motion of each method beside its steadiness. A frozen video would have none, and a steadiness of 1."""
+def motion_table(results: Results, real: Mapping[str, tuple[np.ndarray, float]]) -> list[list[str]]:
+    """Tabulate the motion and the steadiness of each method. A frozen video would have a motion of 0 and a steadiness of 1."""
     metrics = (*_MOTION_METRICS, "probability")
     rows = [["film", *(METRICS[metric] for metric in metrics)]]
     for name in (name for name, variant in VARIANTS.items() if variant.scenario == "steady"):
@@ -211,11 +211,11 @@ def film_table(results: Results, real: Mapping[str, tuple[np.ndarray, float]]) -
 
 
 def hearing_table(results: Results) -> list[list[str]]:
-    """Count the misheard sounds in each of :data:`PARTS`."""
+    """Count the misclassified sounds in each of :data:`PARTS`."""
     rows = [["part", "cases", "misheard"]]
     for part, variant in PARTS.items():
-        if films := _figures_of(results, variant):
-            rows.append([part, str(len(films)), str(sum(each["misheard"] for each in films))])
+        if edits := _figures_of(results, variant):
+            rows.append([part, str(len(edits)), str(sum(each["misheard"] for each in edits))])
     return rows
 
 
@@ -237,12 +237,12 @@ def write_claims(
     command: str,
     page: Path,
 ) -> None:
-    """Write the tables, and a sheet of the first case from the frames that are stored in ``folder``."""
-    rows, made = [], dict.fromkeys(name for _, name in results)
-    for name in made:
+    """Write the tables, and a contact sheet of the first case from the frames that are stored in ``folder``."""
+    rows, variants = [], dict.fromkeys(name for _, name in results)
+    for name in variants:
         frames = stored_frames(folder, _figures_of(results, name)[0])["edited"]
         rows.append((textwrap.fill(name, 18), [fit_within(frame, _SHOWN_SIDE) for frame in frames]))
-    about = f"{len(_figures_of(results, AIDED))} cases, in {len(made)} variants"
+    about = f"{len(_figures_of(results, AIDED))} cases, in {len(variants)} variants"
     write_sheet(page.with_suffix(".png"), rows)
     parts = [
         "# The paper's claims",
@@ -250,7 +250,7 @@ def write_claims(
         table(results, folder),
         LEGEND,
         hearing_table(results),
-        film_table(results, real),
+        motion_table(results, real),
         FILM_LEGEND,
         VOTES_LEGEND,
         vote_table(results, folder),

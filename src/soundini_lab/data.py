@@ -1,7 +1,7 @@
 """Folders of training data: their manifests, their labels, and their split.
 
-A *manifest* is ``images.csv`` or ``sounds.csv``, with a row for each file. The split puts each file on a *side*. Trainings read
-only the side ``train``. Files of one *group*, such as the frames of a video, are always on the same side.
+A *manifest* is ``images.csv`` or ``sounds.csv``, with a row for each file. Each file belongs to one *side* of the split:
+``train``, ``judge`` or ``held_out``. Trainings read only ``train``. A *group*, such as the frames of a video, is never split.
 """
 
 import csv
@@ -33,7 +33,7 @@ CLASSES = (
     "underwater",
     NO_EFFECT,
 )
-"""Classes of the labelled data and of the judge. The last one has no effect, such as landscapes, speech and silence."""
+"""Classes of the labelled data and of the judge. The last is for content without an effect, such as landscapes or speech."""
 
 SOUND_CLASS = {
     "fire": "fire",
@@ -47,19 +47,19 @@ SOUND_CLASS = {
     "underwater_bubbles": "underwater",
     "other": NO_EFFECT,
 }
-"""The class of each label of recordings."""
+"""The class for each label in ``sounds.csv``."""
 
 Side = Literal["train", "judge", "held_out"]
 Row = Mapping[str, str]
 
 IMAGE_SHARES: dict[Side, float] = {"held_out": 0.12, "judge": 0.2}
-"""Shares of the groups of images with a label. The remaining groups are for training."""
+"""Fraction of each label's groups of images that goes to each side. The remaining groups are for training."""
 
 SOUND_SHARES: dict[Side, float] = {"held_out": 0.15}
-"""Shares of the groups of recordings with a label. The remaining groups are for training."""
+"""The same fractions for recordings."""
 
-NEIGHBOURS = 8
-"""Length of the blocks of file numbers in a source that count as one scene."""
+_FILES_PER_GROUP = 8
+"""Number of consecutively numbered files from one source that are treated as one group."""
 
 _TAKE = re.compile(r"-[A-Z]$")
 _NUMBER = re.compile(r"(\d+)$")
@@ -91,7 +91,7 @@ def sides(rows: Sequence[Row], shares: Mapping[Side, float]) -> list[Side]:
 def group_of(row: Row) -> str:
     """Return the group of a file, such as its recording or film.
 
-    Groups are never split. This is the column ``group`` if it is filled in. Otherwise, the takes of a recording are a group
+    The group is the column ``group`` if it is filled in. Otherwise, the takes of a recording are a group
     (``1-17150-A`` and ``1-17150-B`` in the column ``original``), and so are files of the same source with neighbouring numbers.
     """
     if row.get("group"):
@@ -103,7 +103,7 @@ def group_of(row: Row) -> str:
     number = _NUMBER.search(PurePosixPath(row["path"]).stem)
     if number is None:
         return row["path"]
-    return f"{source}/{PurePosixPath(row['path']).parent}/{int(number[1]) // NEIGHBOURS}"
+    return f"{source}/{PurePosixPath(row['path']).parent}/{int(number[1]) // _FILES_PER_GROUP}"
 
 
 KINDS = ("images", "sounds")

@@ -18,7 +18,7 @@ class PooledFeatures:
     """Pooled features of EfficientNet-Lite0, from its head and its stages.
 
     The head (1280 features) describes the content. The stages (24, 40, 112 and 320 channels at strides 4, 8, 16 and 32) describe
-    the texture, by the mean and deviation of each channel. Stride 2 is not used, because it mostly responds to noise and
+    the texture, by the mean and standard deviation of each channel. Stride 2 is not used, because it mostly responds to noise and
     compression.
     """
 

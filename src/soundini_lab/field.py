@@ -44,8 +44,8 @@ def with_wind(waveform: np.ndarray, rng: np.random.Generator) -> np.ndarray:
     size = len(waveform) * _WIND_RATE // RATE + 2
     gains = 1 / (1 + (np.fft.rfftfreq(size, 1 / _WIND_RATE) / rng.uniform(40, 160)) ** 2)
     rumble = np.fft.irfft(np.fft.rfft(rng.standard_normal(size)) * gains, size)
-    for gusts_a_second in (1.5, 12):
-        at = np.arange(size) * gusts_a_second / _WIND_RATE
+    for gusts_per_second in (1.5, 12):
+        at = np.arange(size) * gusts_per_second / _WIND_RATE
         knots = np.arange(at[-1] + 1)
         rumble *= np.exp(np.interp(at, knots, rng.normal(0, 0.6, len(knots))))
     wind = soxr.resample(rumble.astype(np.float32), _WIND_RATE, RATE)
@@ -53,7 +53,7 @@ def with_wind(waveform: np.ndarray, rng: np.random.Generator) -> np.ndarray:
 
 
 def with_automatic_gain(waveform: np.ndarray, rng: np.random.Generator) -> np.ndarray:
-    """Turn loud moments down at once, and quiet ones up slowly."""
+    """Imitate automatic gain control, with an instant attack and a slow release."""
     starts = np.arange(0, len(waveform), RATE // 50)
     levels = np.sqrt(np.add.reduceat(waveform**2, starts)) + 1e-9
     release = starts / RATE / rng.uniform(0.2, 1.5)
@@ -63,12 +63,12 @@ def with_automatic_gain(waveform: np.ndarray, rng: np.random.Generator) -> np.nd
 
 
 def clipped(waveform: np.ndarray, rng: np.random.Generator) -> np.ndarray:
-    """Cut off the top 3 to 14 dB."""
+    """Clip the top 3 to 14 dB."""
     return (normalised(waveform) * rng.uniform(1.4, 5)).clip(-1, 1)
 
 
 def narrowed(waveform: np.ndarray, rng: np.random.Generator) -> np.ndarray:
-    """Keep a band of 8 kHz like a voice message, or sometimes of 4 kHz like a call."""
+    """Limit the bandwidth to 8 kHz like a voice message, or sometimes to 4 kHz like a call."""
     rate = 16_000 if rng.random() < 0.7 else 8000
     return np.resize(soxr.resample(soxr.resample(waveform, RATE, rate), rate, RATE), len(waveform))
 
@@ -94,7 +94,7 @@ def compressed(waveform: np.ndarray, rng: np.random.Generator) -> np.ndarray:
 
 
 def as_by_phone(waveform: np.ndarray, rng: np.random.Generator) -> np.ndarray:
-    """Colour a sound, and give it each of a phone's four faults with a chance of 0.4."""
+    """Imitate a phone recording: apply a random frequency response, and each of four faults with a probability of 0.4."""
     waveform = coloured(waveform, rng)
     for fault in (with_wind, with_automatic_gain, clipped, narrowed):
         if rng.random() < 0.4:

@@ -41,9 +41,9 @@ OTHER_SENTENCES = {
     "crickets": ("a photo of a starry night", "stars in a dark sky"),
     "rooster": ("a photo of a sunrise", "a golden sky at dawn"),
 }
-"""Sentences for what edits show for four more sounds. Only the test of the paper's claims uses them."""
+"""Sentences that describe the edits of four more sounds. Only the test of the paper's claims uses them."""
 
-TURNS = "-to-"
+CHANGE_SEPARATOR = "-to-"
 """Separator of the two classes of a sound that changes, as in ``fire-to-rain``."""
 
 _WEIGHTS_FILE = "model.safetensors"
@@ -67,7 +67,7 @@ _RENAMED = {
 
 
 class Judge(nn.Module):
-    """Compares images with the classes of sounds.
+    """A zero-shot classifier of images, whose classes are sounds.
 
     Args:
         network: image tower, ``[B, 3, 224, 224]`` in [-1, 1] -> ``[B, D]``.
@@ -104,7 +104,7 @@ class Judge(nn.Module):
             path = hf_hub_download(
                 MODEL, _WEIGHTS_FILE, revision=REVISION, local_files_only=not download
             )
-        except Exception as error:  # each version of the client has other errors of the network
+        except Exception as error:  # network errors differ between versions of the client
             raise ModelError(
                 "revision {revision} of the judge is not available ({why}); "
                 "download it with: hf download {model} {file} (and name that revision)",
@@ -146,7 +146,7 @@ class Judge(nn.Module):
 
 def class_columns(sound: str) -> list[int]:
     """Return the index of a sound's class, or two for ``fire-to-rain``."""
-    names = sound.split(TURNS)
+    names = sound.split(CHANGE_SEPARATOR)
     if len(names) > 2 or any(name not in CLASSES for name in names):
         raise ConfigError(
             "unknown sound class {sound}; choose from {known}",

@@ -1,4 +1,4 @@
-"""What all trainings share: the optimiser's step, a running average of the weights, logs, checkpoints, and several processes.
+"""The shared training loop: optimiser steps, a running average of the weights, logs, checkpoints and distributed training.
 
 A *run* is the folder of one training. A training that is started again with the same folder resumes from its checkpoint.
 """
@@ -82,7 +82,7 @@ class Workers:
         return torch.cat(all_gather(part)) if self.count > 1 else part
 
     def wait(self) -> None:
-        """Wait until all processes have come this far."""
+        """Wait for all processes at a barrier."""
         if self.count > 1:
             dist.barrier()
 
@@ -129,7 +129,7 @@ def parameter_groups(rates: Iterable[tuple[nn.Module, float]]) -> list[dict[str,
 
 
 class Trainer[ModuleT: nn.Module]:
-    """Optimises a module, averages its weights, and resumes from the run's folder.
+    """A helper that optimises a module, averages its weights, and resumes from the run's folder.
 
     Every step is logged in ``log.csv`` in this folder, and in TensorBoard if it is installed.
 
@@ -172,7 +172,7 @@ class Trainer[ModuleT: nn.Module]:
     def learn(
         self, step: int, loss: Tensor, factor: float, metrics: Mapping[str, Tensor] | None = None
     ) -> TrainStep:
-        """Take one of :attr:`steps`, and save a checkpoint if it is due.
+        """Take the optimiser step ``step`` on a loss, and save a checkpoint if it is due.
 
         Args:
             factor: factor on the learning rates.
@@ -203,7 +203,7 @@ class Trainer[ModuleT: nn.Module]:
         self.module.eval().requires_grad_(False)
 
     def _open_log(self) -> SummaryWriter | None:
-        """Open the logs, and remove rows of steps that are repeated."""
+        """Open the logs, and remove the rows after the checkpoint, whose steps will be repeated."""
         self.folder.mkdir(parents=True, exist_ok=True)
         path = self.folder / LOG_FILE
         lines = path.read_bytes().splitlines(keepends=True) if path.exists() else []
@@ -269,8 +269,8 @@ def lr_factor(step: int, steps: int, *, warmup: int, decay: float) -> float:
         warmup: steps of the warm-up, at least 1.
         decay: fraction of the steps that belong to the decay, 0 to 1.
     """
-    falling = steps * decay
-    tail = (steps - step) / falling if falling > 0 else 1.0
+    decay_steps = steps * decay
+    tail = (steps - step) / decay_steps if decay_steps > 0 else 1.0
     return min(1.0, (step + 1) / warmup) * 0.5 * (1 - math.cos(math.pi * min(1.0, tail)))
 
 

@@ -46,7 +46,7 @@ from soundini_lab.metrics import WeightedMean, peak_alignment, psnr, ssim_map
 from soundini_lab.report import spread_frames
 
 _MAX_JUDGED_FRAMES = 12
-"""Frames of an edit for the judge, evenly spaced. It takes half a second per frame on a CPU."""
+"""Maximum number of evenly spaced frames that the judge scores per edit. It takes half a second per frame on a CPU."""
 
 
 @dataclass(frozen=True)
@@ -83,7 +83,7 @@ class EditMeasures:
     """For a sound that changes, the probability of its second class minus that of its first, after the edit. Otherwise empty."""
     joint_score: tuple[float | None, float | None]
     """Mean cosine between the region and its sound in the joint space, for the source and for the edit. As this space guided the
-    edit, the figure must not be used to compare methods. None if the models have no joint space, as those that draw."""
+    edit, the score must not be used to compare methods. None for models without a joint space, such as the embedded ones."""
     likeness_before: list[float | None] = field(default_factory=list)
     """Cosine between the region of each source frame and the sentences of the sound's class. None for frames that were not
     judged."""
@@ -94,7 +94,7 @@ class EditMeasures:
     sound's class. None if CLIP is not installed. It must not be used to compare edits that CLIP guided."""
 
     def record(self) -> dict[str, Any]:
-        """Convert the figures to JSON values."""
+        """Convert the metrics to JSON values."""
         infinite = {"psnr_outside": "inf"} if self.psnr_outside == math.inf else {}
         return asdict(self) | infinite  # JSON has no infinity
 
@@ -151,16 +151,16 @@ def measure_edit(
 ) -> Generator[PicturesSeen, None, EditMeasures]:
     """Compare an edited file with its source, mask and sound.
 
-    Except for the joint score, no figure uses a network that guided the edit. Only two frames are in memory at a time. The
+    Except for the joint score, no metric uses a network that guided the edit. Only two frames are in memory at a time. The
     diffusion prior is not loaded.
 
     Args:
-        judge: judge of the content, or None to leave out its figures.
+        judge: judge of the content, or None to leave out its metrics.
         sound: class of the sound, or two classes for a sound that changes (``fire-to-rain``). None for the class that the request
-            sets, or that the models hear.
+            sets, or that the models detect.
         pack: the models of the edit, if they are already loaded.
-        number: number of the sound to measure, in its own region, if the edit has several. Figures of the outside are the same
-            for all.
+        number: number of the sound to measure, in its own region, if the edit has several. Metrics outside the regions
+            are the same for all sounds.
     """
     if sound is not None:
         class_columns(sound)  # raises an error if a class is unknown
@@ -189,14 +189,14 @@ def measure_edit(
 
 
 def _load_without_prior(request: EditRequest) -> Pack:
-    """Load what hears the sound and finds the region again, and the joint space if there is one."""
+    """Load the models that classify the sound and find the region, and the joint space if there is one."""
     models, recipe = request.models, request.recipe
     if models == READY_PACK:
         return ReadyPack()
     if models == EMBEDDED:
         return embedded_pack()
     if models in LAPTOP_PACKS and not converted_file(CLIP).is_file():
-        return replace(embedded_pack(), is_described=True)  # they hear with the same ear
+        return replace(embedded_pack(), is_described=True)  # the same sound classifier
     device, flow = pick_device(recipe.compute.device), recipe.compute.flow
     return load_encoders(models, device=device, flow=flow, sound_encoder=recipe.joint.sound_encoder)
 
@@ -236,7 +236,7 @@ def _read_frames(
 
 @dataclass
 class _RegionRecord:
-    """What the networks see in the region of one video. ``features`` and ``cosines`` are by the number of the frame."""
+    """The networks' outputs for the region of one video. ``features`` and ``cosines`` are keyed by frame number."""
 
     features: dict[int, Tensor] = field(default_factory=dict)
     cosines: dict[int, Tensor] = field(default_factory=dict)
@@ -253,7 +253,7 @@ class _RegionRecord:
 
 
 class _EditMeter:
-    """Collects all figures, frame by frame. For ``sound``, see :func:`measure_edit`."""
+    """An accumulator of all metrics, frame by frame. For ``sound``, see :func:`measure_edit`."""
 
     def __init__(self, pack: Pack, track: SoundTrack, judge: Judge | None, sound: str) -> None:
         encoders = pack if isinstance(pack, Encoders) else None

@@ -18,7 +18,7 @@ from soundini.models.state_files import load_weights, naming, without_weights
 
 
 class WeightedMean:
-    """The mean of a map over many frames, in which each pixel counts by its weight."""
+    """The mean of a map over many frames, with a weight for each pixel."""
 
     def __init__(self) -> None:
         self._sum = self._weight = 0.0

@@ -1,4 +1,4 @@
-"""The optimiser Muon (Jordan et al., 2024) for convolutions, with which the slim prior and the ear are trained.
+"""The optimiser Muon (Jordan et al., 2024) for convolutions, used to train the slim diffusion prior and the sound classifier.
 
 ``torch.optim.Muon`` takes only matrices, and computes in bfloat16, which most processors have to emulate.
 """
@@ -8,7 +8,7 @@ from torch import Tensor, nn
 
 MOMENTUM = 0.9
 ADAM_RMS = 0.2
-"""Typical root mean square of an update of AdamW. Updates are scaled to it, so that both take the same learning rates."""
+"""Typical root mean square of an update of AdamW. Updates are scaled to it, so that both use the same learning rates."""
 MIN_CHANNELS = 32
 """Layers with fewer inputs or outputs, such as the first and the last, are left to AdamW."""
 

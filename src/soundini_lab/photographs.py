@@ -16,13 +16,13 @@ SHORT_SIDE = 192
 """Shorter side in pixels to which larger images are resized."""
 
 _MAX_SHRINKING = 2.0
-"""Largest factor by which a patch is smaller than in its photograph."""
+"""Maximum factor by which a patch is downscaled."""
 
 _MIN_CONTRAST = 8.0
-"""Standard deviation of an image's values (0 to 255) below which it is ignored."""
+"""Minimum standard deviation of an image's values (0 to 255). Flatter images are ignored."""
 
 _MAX_BLACK_OR_WHITE = 0.9
-"""Share of black and white values above which an image is ignored, because it is a mask or a line drawing."""
+"""Maximum fraction of black and white values. An image with more is a mask or a line drawing, and is ignored."""
 
 
 class LabelledImages:
@@ -32,7 +32,7 @@ class LabelledImages:
 
     Args:
         folder: folder with ``images.csv``, see :mod:`soundini_lab.data`.
-        evenness: with 0 all images of a label are equally likely, with 1 all sources.
+        evenness: balancing within a label. At 0 every image is equally likely, and at 1 every source of images.
     """
 
     def __init__(self, folder: Path, evenness: float = 0.0, side: Side = "train") -> None:
@@ -88,7 +88,7 @@ class LabelledImages:
     def patch(
         self, weights: Mapping[str, float], size: int, rng: np.random.Generator
     ) -> np.ndarray:
-        """Draw a random square crop at about the scale at which frames are sampled, whatever its size.
+        """Draw a random square crop, at about the scale of the frames that the prior denoises, independently of ``size``.
 
         The crop is the more detailed of two, because a flat patch teaches nothing.
 

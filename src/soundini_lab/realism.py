@@ -21,7 +21,7 @@ from soundini_lab.suite import BenchmarkJob
 from soundini_lab.suite_page import Table
 
 _LABELS = {"thunderstorm": ("storm",), "river": ("waterfall",), "snow_wind": ("snow", "ice")}
-"""The labels of the photographs of each sound, where they are not the sound's name."""
+"""The image labels of each sound class, where they differ from the class's name."""
 _FRAMES_OF_EACH_JOB = 5
 _HEAD_FEATURES = slice(1280)
 _STRIDE_16_FEATURES = slice(1408, 1520)
@@ -30,7 +30,7 @@ _MIN_FID_IMAGES = 128
 
 
 def photograph_distances(jobs: Sequence[BenchmarkJob], data: Path) -> list[Table]:
-    """Compare each variant with the held-out photographs of a data folder. Sounds that change have none, and are left out."""
+    """Compare each variant with the held-out photographs of a data folder. Jobs with a changing sound are left out."""
     network, images = PooledFeatures(), LabelledImages(data, side="held_out")
     jobs = [job for job in jobs if not job.recordings]
     real = {s: _real_features(network, images, s) for s in dict.fromkeys(x.sound for x in jobs)}
@@ -77,7 +77,7 @@ def _real_features(network: PooledFeatures, images: LabelledImages, sound: str) 
 def _edited_features(
     network: PooledFeatures, jobs: Sequence[BenchmarkJob]
 ) -> dict[str, dict[str, Tensor]]:
-    """Describe the region in a few frames of each job, by variant and sound. The source counts as a variant."""
+    """Compute the region's features in a few frames of each job, by variant and sound. The source is added as a variant."""
     parts: dict[str, dict[str, list[Tensor]]] = defaultdict(lambda: defaultdict(list))
     for job in jobs:
         source, masks = job.source_frames()

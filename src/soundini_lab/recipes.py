@@ -47,7 +47,7 @@ class CropRecipe(TrainRecipe):
     steps: int = Field(default=1000, ge=1)
     """Optimiser steps."""
     evenness: Share = 0.0
-    """With 0 all images of a label are equally likely, with 1 all sources of its images."""
+    """Balancing within a label. At 0 every image is equally likely, and at 1 every source of images."""
     warmup: int = Field(default=50, ge=1)
     """Steps over which the learning rate rises."""
     decay: Share = 0.4
@@ -60,7 +60,7 @@ class SlimRecipe(CropRecipe):
     file: ClassVar[str] = "prior-slim.yaml"
 
     sizes: dict[int, float] = Field(default_factory=lambda: {64: 1.0}, min_length=1)
-    """Sides of crops in pixels, with the fraction of steps for each. Steps with larger crops have fewer of them."""
+    """Sides of crops in pixels, with the fraction of steps for each. Larger crops come in smaller batches."""
     late: Share = 0.25
     """Fraction of the steps, at the end, that use ``late_sizes``."""
     late_sizes: dict[int, float] = Field(default_factory=lambda: {64: 1.0}, min_length=1)
@@ -71,7 +71,7 @@ class SlimRecipe(CropRecipe):
     depths: tuple[PositiveInt, ...] = (1, 2, 2, 1)
     """Blocks of each level on the way down, and again on the way up."""
     blotches: float = Field(default=6.0, ge=0)
-    """Weight of the loss on broad errors of colour."""
+    """Weight of the loss on low-frequency colour errors."""
 
     @model_validator(mode="after")
     def _fits_levels(self) -> SlimRecipe:
@@ -113,9 +113,9 @@ class VqganRecipe(CropRecipe):
     adversarial: float = Field(default=0.5, ge=0)
     """Weight of the discriminator, in addition to the factor that balances its gradient."""
     quantise_from: int = Field(default=150, ge=0)
-    """Step from which latents are quantised. Codes then start from trained latents, so that more of them stay in use."""
+    """First step in which latents are quantised. Codes then start from trained latents, so that more of them stay in use."""
     discriminator_from: int = Field(default=600, ge=0)
-    """Step from which the discriminator is trained."""
+    """First step in which the discriminator is trained."""
     discriminator_rise: int = Field(default=200, ge=1)
     """Steps over which the discriminator's weight then rises from 0."""
     discriminator_lr: float = Field(default=1.0, gt=0)
@@ -173,7 +173,7 @@ class SoundEncoderRecipe(TrainRecipe):
     max_time: float = Field(default=0.3, ge=0, le=1)
     """Maximum length of a masked span, as a fraction of the window."""
     loaders: int = Field(default=0, ge=0)
-    """Processes that read clips, for each training process. With 0 it reads them itself."""
+    """Data loader workers per training process. With 0 the training process reads the clips itself."""
 
 
 class SoundHeadRecipe(TrainRecipe):
@@ -182,7 +182,7 @@ class SoundHeadRecipe(TrainRecipe):
     file: ClassVar[str] = "sound-head.yaml"
 
     network: Literal["head"] = "head"
-    """Tells this recipe from that of the paper's encoder."""
+    """Distinguishes this recipe from the recipe of the paper's encoder."""
     batch: int = Field(default=192, ge=2)
     """Recordings in a step, each in two views."""
     steps: int = Field(default=600, ge=1)
@@ -198,13 +198,13 @@ class SoundHeadRecipe(TrainRecipe):
     self_weight: float = Field(default=0.1, ge=0)
     """Weight of the loss between two views of a recording."""
     look_weight: float = Field(default=12.0, ge=0)
-    """Weight of the cosine distance to the table's phrases, for a recording whose effect is given."""
+    """Weight of the cosine distance to the phrases that describe a sound's look, for a recording whose effect is given."""
     guessed_look_weight: float = Field(default=1.0, ge=0)
     """The same weight for a recording whose effect is guessed."""
 
 
 class EarRecipe(TrainRecipe):
-    """Settings of the ear, our sound classifier. The losses against the teacher's features and classes have the weight 1."""
+    """Settings of the ear, our sound classifier. It is distilled from a teacher, YAMNet, whose class loss has the weight 1."""
 
     file: ClassVar[str] = "ear.yaml"
 
@@ -215,9 +215,9 @@ class EarRecipe(TrainRecipe):
     map_weight: float = Field(default=2.0, ge=0)
     """Weight of the teacher's inner feature maps in the first step. It falls to a tenth."""
     label_weight: float = Field(default=0.3, ge=0)
-    """Weight of the labels. Only they teach the bands that the teacher does not hear."""
+    """Weight of the labels. They are the only supervision for frequencies outside the teacher's range."""
     loaders: int = Field(default=1, ge=0)
-    """Processes that mix windows and ask the teacher. The result does not depend on their number."""
+    """Data loader workers, which augment windows and run the teacher. The result does not depend on their number."""
 
 
 def load_train_recipe[RecipeT: TrainRecipe](

@@ -16,7 +16,7 @@ from soundini_lab.data import SOUND_CLASS
 _WRONG_NAMES: dict[str, dict[str, str | None]] = {
     "rain": {"train": NO_EFFECT},
     "snow": {"step|walk": NO_EFFECT},
-    "fire": {"_inferno_": None},  # a user whose recordings are of a weapon and an explosion
+    "fire": {"_inferno_": None},  # an uploader whose recordings are of a weapon and an explosion
     "underwater_bubbles": {"without-bubble": NO_EFFECT},
 }
 """Corrected classes of recordings with a wrong label, by label and regular expression for the name. None excludes them."""
@@ -42,9 +42,9 @@ _RAIN_BAND = 3
 """Band from 3.3 to 6.4 kHz in :func:`soundini.models.joint.pooling.step_levels`, in which rain is steady and thunder is not."""
 
 _RAIN_DB = -46.0
-"""Level of the quiet moments in this band, relative to the loudest moment, from which a recording of thunder also has rain.
+"""Minimum level of this band's quiet moments, relative to the loudest moment, for a thunder recording to also have rain.
 
-In a comparison with spectrograms, this rule found 20 of 37 recordings with rain, and 5 without.
+In a comparison with spectrograms, this rule found 20 of 37 recordings with rain, with 5 false positives.
 """
 
 

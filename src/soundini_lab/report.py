@@ -18,7 +18,7 @@ _LABEL_WIDTH = 118  # pixels
 
 
 def write_sheet(path: Path, rows: Sequence[tuple[str, Sequence[np.ndarray]]]) -> None:
-    """Write a PNG with a label and a row of equally large frames ``uint8 [H, W, 3]`` on each line."""
+    """Write a PNG contact sheet. Each row has a label and frames ``uint8 [H, W, 3]`` of equal size."""
     lines = [strip([frames]) for _, frames in rows]
     width, height = max(line.shape[1] for line in lines), sum(len(line) for line in lines)
     sheet, top = Image.new("RGB", (_LABEL_WIDTH + width, height), "white"), 0

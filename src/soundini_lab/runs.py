@@ -1,4 +1,4 @@
-"""Store the *figures* of a benchmark, which are the measured results of one edit, so that a stopped run can resume."""
+"""Cache the *figures* (metrics) of each edit in a benchmark, so that an interrupted run can resume."""
 
 import hashlib
 import json
@@ -27,7 +27,7 @@ def read_figures(path: Path, made_by: Mapping[str, Any]) -> Figures | None:
 
 
 def write_figures(path: Path, made_by: Mapping[str, Any], figures: Figures) -> Figures:
-    """Store figures together with ``made_by``, which describes all that they depend on."""
+    """Store figures together with ``made_by``, the cache key that describes all their inputs."""
     figures = {**figures, "made_by": made_by}
     write_whole(path, json.dumps(figures, indent=1) + "\n")
     return figures

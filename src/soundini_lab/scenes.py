@@ -33,7 +33,7 @@ UNKNOWN = 255
 """Label of pixels with unknown content."""
 
 NO_FIGURE = 254
-"""Label of pixels of which it is only known that they show no person, animal or vehicle."""
+"""Label of pixels that show no person, animal or vehicle, but whose part is unknown."""
 
 DECODER_CHANNELS = 64
 OUTLINE_CHANNELS = 16
@@ -47,8 +47,8 @@ _OUTLINE_WEIGHT = 5.0
 """Additional weight of pixels near the outline of a figure."""
 _CROP_SIDE = (0.52, 1.25)
 """Range of the side of a crop, as a share of the photograph's shorter side."""
-_OUTLINE_CELLS = 7
-"""Width, in cells of the output, below which a strip without labels counts as an uncertain outline, and is not taught."""
+_OUTLINE_KERNEL_SIZE = 7
+"""Kernel size in output pixels. Narrower unlabelled strips are uncertain outlines, and get no target from the teacher."""
 _MIN_FIGURE_PIXELS = 4000
 _PASTED_SIDE = (0.15, 0.7)
 """Range of the longer side of a pasted figure, as a share of the crop's."""
@@ -74,7 +74,7 @@ class SceneNetwork(nn.Module):
 
     @classmethod
     def load(cls, folder: Path) -> SceneNetwork:
-        """Load the weights in a folder with ``scene.safetensors``. If they lack the last stage, it corrects nothing."""
+        """Load the weights in a folder with ``scene.safetensors``. If the outline stage is missing, it starts at zero."""
         path = folder / WEIGHTS_FILE
         state = {name: value.float() for name, value in read_state(path).items()}
         with seeded(0):
@@ -226,12 +226,12 @@ def _whole_figures(image: np.ndarray, labels: np.ndarray) -> Iterator[np.ndarray
         ``uint8 [h, w, 4]``: the colours, and the labels, which are unknown around the figure.
     """
     solid = np.isin(labels, _FIGURE_PARTS).astype(np.uint8)
-    _, numbers, boxes, _ = cv2.connectedComponentsWithStats(solid)
-    cut_off = np.concatenate([numbers[0], numbers[-1], numbers[:, 0], numbers[:, -1]])
+    _, components, boxes, _ = cv2.connectedComponentsWithStats(solid)
+    cut_off = np.concatenate([components[0], components[-1], components[:, 0], components[:, -1]])
     for number, (left, top, width, height, area) in enumerate(boxes[1:], 1):
         if area >= _MIN_FIGURE_PIXELS and number not in cut_off:
             box = np.s_[top : top + height, left : left + width]
-            yield np.dstack([image[box], np.where(numbers[box] == number, labels[box], UNKNOWN)])
+            yield np.dstack([image[box], np.where(components[box] == number, labels[box], UNKNOWN)])
 
 
 def _paste(
@@ -257,7 +257,7 @@ def _crop(
 ) -> tuple[np.ndarray, np.ndarray]:
     """Crop a random square, slightly rotated and stretched.
 
-    Half of the crops are flipped. Beyond its sides the photograph is mirrored, and above and below it nothing is known.
+    Half of the crops are flipped. The photograph is mirrored to the left and right, and unknown above and below.
     """
     extent = np.array(labels.shape[::-1])
     side = extent.min() * np.exp(rng.uniform(*np.log(_CROP_SIDE)))
@@ -333,7 +333,7 @@ def make_parser(
     if is_trained:
         teacher = deepcopy(network).requires_grad_(False)
         for layer, norm in pairwise(network.modules()):
-            # These have few weights, whose gradients take a quarter of a step.
+            # Freeze the depthwise convolutions: they have few weights, but their gradients take a quarter of a step's time.
             if isinstance(layer, nn.Conv2d) and layer.groups > OUTLINE_CHANNELS:
                 layer.requires_grad_(False)
                 norm.requires_grad_(False)
@@ -349,37 +349,37 @@ def make_parser(
         # The losses are fastest with the channels first, and the network with them last.
         logits.register_hook(lambda grad: grad.contiguous(memory_format=torch.channels_last))
         logits = logits.contiguous()
-        cells = labels[:, 1::2, 1::2]
-        has_part = cells < len(PARTS)
-        parts = cells.where(has_part, UNKNOWN)
+        output_labels = labels[:, 1::2, 1::2]
+        has_part = output_labels < len(PARTS)
+        parts = output_labels.where(has_part, UNKNOWN)
         errors = F.cross_entropy(
             logits, parts, ignore_index=UNKNOWN, reduction="none", label_smoothing=0.02
         )
         loss = _matte_loss(logits, labels) + errors.mean()
         if teacher:
-            loss = loss + _forgetting(logits, teacher.decode(early).contiguous(), cells)
-        right = logits.detach().max(1).indices == cells
-        accuracy = right.sum() / has_part.sum().clamp(min=1)
+            loss = loss + _forgetting(logits, teacher.decode(early).contiguous(), output_labels)
+        is_correct = logits.detach().max(1).indices == output_labels
+        accuracy = is_correct.sum() / has_part.sum().clamp(min=1)
         factor = lr_factor(step, recipe.steps, warmup=recipe.warmup, decay=1.0)
         yield trainer.learn(step, loss, factor, {"right": accuracy})
     trainer.finish()
     write_half(network.state_dict(), output / WEIGHTS_FILE)
 
 
-def _forgetting(logits: Tensor, taught: Tensor, cells: Tensor) -> Tensor:
+def _forgetting(logits: Tensor, teacher_logits: Tensor, labels: Tensor) -> Tensor:
     """Return the divergence from a teacher where the labels name no part (Li and Hoiem, ECCV 2016).
 
-    The teacher's figures do not count where there is known to be none.
+    Where the label is :data:`NO_FIGURE`, the teacher's logits of figures are suppressed.
 
     Shape:
-        ``logits`` and ``taught``: ``[B, parts, h, w]``; ``cells``: their labels, ``[B, h, w]``.
+        ``logits`` and ``teacher_logits``: ``[B, parts, h, w]``; ``labels``: ``[B, h, w]``.
     """
-    empty = cells == NO_FIGURE
-    unknown = _local_mean((cells != UNKNOWN).float(), _OUTLINE_CELLS) == 0
-    taught = taught.clone()
-    taught[:, _FIGURE_PARTS] -= 20 * empty[:, None]
+    empty = labels == NO_FIGURE
+    unknown = _local_mean((labels != UNKNOWN).float(), _OUTLINE_KERNEL_SIZE) == 0
+    teacher_logits = teacher_logits.clone()
+    teacher_logits[:, _FIGURE_PARTS] -= 20 * empty[:, None]
     divergence = F.kl_div(
-        logits.log_softmax(1), taught.log_softmax(1), reduction="none", log_target=True
+        logits.log_softmax(1), teacher_logits.log_softmax(1), reduction="none", log_target=True
     )
     return (divergence.sum(1) * (empty | unknown)).mean()
 
@@ -389,21 +389,21 @@ def _local_mean(maps: Tensor, side: int) -> Tensor:
 
 
 def _matte_loss(logits: Tensor, labels: Tensor) -> Tensor:
-    """Compare the share of figures with the labels, by cross-entropy and by overlap.
+    """Compute the binary cross-entropy and the soft IoU loss of the figures' probability.
 
-    Pixels near outlines weigh more, as in F3Net (Wei et al., AAAI 2020). By overlap, small and large figures count alike.
+    Pixels near outlines weigh more, as in F3Net (Wei et al., AAAI 2020). IoU weighs small and large figures equally.
 
     Shape:
         ``logits``: ``[B, parts, S/2, S/2]``; ``labels``: ``[B, S, S]``.
     """
-    odds = logits[:, _FIGURE_PARTS].logsumexp(1) - logits[:, _SCENERY_PARTS].logsumexp(1)
-    wanted = F.avg_pool2d(
+    log_odds = logits[:, _FIGURE_PARTS].logsumexp(1) - logits[:, _SCENERY_PARTS].logsumexp(1)
+    target = F.avg_pool2d(
         torch.isin(torch.arange(256), torch.tensor(_FIGURE_PARTS)).float()[labels], 2
     )
     known = F.avg_pool2d((labels != UNKNOWN).float(), 2) == 1
-    around = _local_mean(wanted, 11)
-    weight = known * (1 + _OUTLINE_WEIGHT * (around - wanted).abs())
-    entropy = F.binary_cross_entropy_with_logits(odds, wanted, weight)
-    shared = (weight * odds.sigmoid() * wanted).sum((1, 2))
-    either = (weight * (odds.sigmoid() + wanted)).sum((1, 2)) - shared
-    return entropy + (1 - shared / (either + 1))[wanted.sum((1, 2)) > 0].sum() / len(labels)
+    around = _local_mean(target, 11)
+    weight = known * (1 + _OUTLINE_WEIGHT * (around - target).abs())
+    entropy = F.binary_cross_entropy_with_logits(log_odds, target, weight)
+    intersection = (weight * log_odds.sigmoid() * target).sum((1, 2))
+    union = (weight * (log_odds.sigmoid() + target)).sum((1, 2)) - intersection
+    return entropy + (1 - intersection / (union + 1))[target.sum((1, 2)) > 0].sum() / len(labels)

@@ -45,7 +45,7 @@ def make_prior(
     """Train a prior on a data folder, and write it to a folder for ``--prior``.
 
     Args:
-        start: such a folder or ``paper-small``, whose weights are trained further; or None for random weights.
+        start: the folder of a prior to fine-tune, or ``paper-small`` for the shipped prior, or None for random weights.
     """
     if (output / "unet").is_dir():  # which would be loaded in place of the new prior
         raise ConfigError("{folder} already has a U-Net; choose another folder", folder=output)
@@ -94,7 +94,7 @@ def train_slim_prior(
 def pick_crops(
     recipe: SlimRecipe, step: int, rng: np.random.Generator, multiple: int
 ) -> tuple[int, int]:
-    """Choose the number and the side of a step's crops. They have about the pixels of ``recipe.batch`` of the smallest.
+    """Choose the number and the side of a step's crops. The total area is about that of ``recipe.batch`` smallest crops.
 
     Args:
         multiple: number of processes that share the crops.
@@ -107,16 +107,16 @@ def pick_crops(
 
 
 def slim_loss(prior: SlimDenoiser, batch: Examples, blotches: float) -> Tensor:
-    """Compute the squared error of the clean image, weighted so that all noise levels count about equally.
+    """Compute the squared error of the clean image, weighted so that all noise levels contribute about equally.
 
     Args:
-        blotches: further weight of broad errors of colour, which are small in numbers but plain to see.
+        blotches: extra weight of low-frequency colour errors, which are numerically small but clearly visible.
     """
     signal, noise = _amplitudes(prior.schedule, batch.t)
     error = signal * batch.noisy - noise * prior.output(batch.noisy, batch.t) - batch.clean
     error = error / (noise / signal).clamp(max=_MAX_SIGMA) ** 0.45
-    broad = F.avg_pool2d(error, _BLOTCH_SIDE)
-    colour = broad - 0.8 * broad.mean(1, keepdim=True)
+    low_frequency = F.avg_pool2d(error, _BLOTCH_SIDE)
+    colour = low_frequency - 0.8 * low_frequency.mean(1, keepdim=True)
     return error.square().mean() + blotches * colour.square().mean()
 
 

@@ -131,7 +131,7 @@ class ClipTargets:
 def embed_targets(
     clips: Sequence[VggSoundClip], towers: ClipTowers, cache: Path, workers: Workers, threads: int
 ) -> Generator[TrainEvent, None, ClipTargets]:
-    """Embed the clips that have a video and an audible sound, and say which do not.
+    """Embed the clips that have a video and an audible sound, and report the skipped clips.
 
     The embedding of a frame is cached by the name and the sizes of the clip's files. The processes share that work.
     """
@@ -275,7 +275,7 @@ def blank_parts(windows: Tensor, recipe: SoundEncoderRecipe, step: int, workers:
 
 INITIAL_SCALE = math.log(1 / 0.07)
 MAX_SCALE = math.log(100)
-"""Initial value and upper limit of the learned scales, as in CLIP (Radford et al. 2021, section 2.5)."""
+"""Initial value and upper limit of the learned logit scales, as in CLIP (Radford et al. 2021, section 2.5)."""
 
 
 def make_encoder(
@@ -376,9 +376,9 @@ def train_sound_encoder(
         self_loss = info_nce(sounds, masked, 1 / recipe.temperature)
         loss = image_loss + text_loss + recipe.self_weight * self_loss
         lr = cyclic_lr(step, recipe)
-        figures = {"sound_image": image_loss, "sound_text": text_loss, "sound_sound": self_loss}
-        figures |= {"scale_ai": image_scale, "scale_at": text_scale, "lr": torch.tensor(lr)}
-        yield trainer.learn(step, loss, lr, figures)
+        metrics = {"sound_image": image_loss, "sound_text": text_loss, "sound_sound": self_loss}
+        metrics |= {"scale_ai": image_scale, "scale_at": text_scale, "lr": torch.tensor(lr)}
+        yield trainer.learn(step, loss, lr, metrics)
     trainer.finish()
 
 

@@ -1,7 +1,7 @@
 """Train our own sound encoder: a small head on the frozen features of the *ear*, which is soundini's sound classifier.
 
 The head maps a recording into CLIP's space. It learns from the recording's caption, from photographs of its *effect* (such as
-fire or sea), and from the *phrases* that the table of sounds lists for its class.
+fire or sea), and from the *phrases* that describe how its class should look, which the table of sounds lists.
 """
 
 from collections import Counter
@@ -32,9 +32,9 @@ from soundini_lab.sound_encoder import CLIP_BATCH, clip_image, embed_texts, info
 from soundini_lab.sound_views import cached_views
 
 _CAPTION_WEIGHT = 15.0
-"""Weight of a caption's likeness to the name of a class, beside the log probability of that class."""
+"""Weight of the caption's similarity to a class name, added to the ear's log probability to choose a recording's class."""
 _PHOTOGRAPHS_PER_CLASS = 12
-"""Photographs that a class gets: those of its effect that are most like its phrases."""
+"""Number of target photographs per class: the photographs of its effect that are most similar to its phrases."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -42,12 +42,12 @@ class HeadData:
     """``N`` recordings, and the targets of the ear's ``C`` classes.
 
     Args:
-        views: the ear's features of each recording as it is, and of an altered part of it, ``[N, 2, F]``.
-        captions: ``[N, D]``.
+        views: the ear's features of each original recording, and of an augmented excerpt, ``[N, 2, F]``.
+        captions: CLIP's embeddings of the captions, ``[N, D]``.
         classes: the class on which a recording's caption and the ear agree, ``[N]``.
         has_effect: whether the manifest names an effect, so that the class is certain, ``[N]``.
-        chances: how often a recording is drawn. Recordings that share a caption are drawn less often.
-        phrases: ``[C, D]``, without what all captions and photographs have in common.
+        chances: the sampling weight of each recording. Recordings that share a caption are drawn less often.
+        phrases: embeddings ``[C, D]``, without the components that all captions and photographs share.
         photographs: embeddings in the same form, ``[C, P, D]``; 0 for a class without any.
     """
 
@@ -68,7 +68,7 @@ class HeadData:
         images: Mapping[Path, str],
         clip: ClipTowers,
     ) -> Self:
-        """Embed the targets of a manifest's rows, and images with the effects that they show."""
+        """Embed the targets for a manifest's rows. ``images`` maps each photograph to the effect that it shows."""
         ear, looks = embedded_ear(), Looks(clip)
         labels, effects = [row["label"] for row in rows], np.array(ear.effects)
         captions, names = (embed_texts(clip, each) for each in (labels, ear.classes))
@@ -147,7 +147,7 @@ def _check_effects(names: Sequence[str]) -> None:
 
 
 def _embed_middles(clip: ClipTowers, paths: Sequence[Path]) -> Tensor:
-    """Embed the middle two thirds of images, which show more of a thing and less of its place."""
+    """Embed the middle two thirds of images, which show more of the subject and less of its surroundings."""
     margin = clip.image_size // 4
     crops = torch.stack(
         [clip_image(middle_frame(path), clip.image_size + 2 * margin) for path in paths]
@@ -156,7 +156,7 @@ def _embed_middles(clip: ClipTowers, paths: Sequence[Path]) -> Tensor:
 
 
 def _new_head(data: HeadData, recipe: SoundHeadRecipe) -> SoundHead:
-    """Make a head that returns the phrases of the classes. The ear's features are half whitened already."""
+    """Make a head that initially returns the phrase embeddings of the classes. The ear's features are half whitened already."""
     x = data.views.flatten(0, 1)
     with seeded(recipe.seed):
         head = SoundHead(x.mean(0), torch.eye(x.shape[1]) / x.std(), data.phrases, recipe.width)
@@ -196,10 +196,10 @@ def _losses(
         else z.new_zeros(())
     )
     # InfoNCE only ranks. Guidance also needs z to point at the phrases.
-    pull = torch.where(is_certain, recipe.look_weight, recipe.guessed_look_weight)
+    look_weights = torch.where(is_certain, recipe.look_weight, recipe.guessed_look_weight)
     return {
         "sound_text": info_nce(z, data.captions[rows], scale),
         "sound_image": recipe.image_weight * image,
         "sound_sound": recipe.self_weight * info_nce(views[:, 0], views[:, 1], scale),
-        "sound_look": (pull * (1 - (z * phrases).sum(1))).mean(),
+        "sound_look": (look_weights * (1 - (z * phrases).sum(1))).mean(),
     }

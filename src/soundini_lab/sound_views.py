@@ -1,6 +1,6 @@
 """Compute the frozen features from which the head of our sound encoder learns.
 
-Each recording has two *views*: its loudest seconds, and another part of it that is altered as a phone might record it.
+Each recording has two *views*: its loudest seconds, and another excerpt that is augmented to sound like a phone recording.
 """
 
 from pathlib import Path
@@ -18,12 +18,12 @@ from soundini_lab.loop import cached_tensor
 
 _VIEW_SECONDS = 3.0
 _MIN_VIEW_SECONDS = 1.0
-"""Least length of an altered view. An edit hears windows that short between two changes of a sound."""
+"""Minimum length of an augmented view. Edits embed windows this short between two changes of a sound."""
 _READ_SECONDS = 30.0
 _LOUD_SECONDS = 10.0
-"""Length of the loudest part of a recording, from which the altered view is cut."""
+"""Length of the loudest part of a recording, from which the augmented view is cut."""
 _MAX_OCTAVES = 0.2
-"""Largest change of the altered view's speed."""
+"""Maximum change of the augmented view's speed."""
 
 
 def read_waveform(path: Path) -> np.ndarray:
@@ -56,7 +56,7 @@ def cached_views(path: Path, cache: Path) -> Tensor:
 
 
 def _ear_features(waveform: np.ndarray) -> np.ndarray:
-    """Return the mean features of a sound, followed by the shares of the classes."""
+    """Return the mean features of a sound, followed by the probabilities of the classes."""
     windows = embedded_ear().tag_waveform(waveform)
     rows, weights = windows.weights_in(0, len(windows.spectra))
     return np.append(weights @ windows.features[rows], windows.span(0, len(windows.spectra)).shares)

@@ -1,6 +1,6 @@
-"""Measure how much an edited region moves, and how well its detail lasts, for the test of the paper's claims.
+"""Measure the motion of an edited region and the temporal stability of its detail, for the test of the paper's claims.
 
-Neither figure means much without the other: a frozen image is perfectly steady. All is computed at half the size of the frames.
+Neither metric means much without the other: a frozen image is perfectly steady. Both are computed at half resolution.
 """
 
 from collections.abc import Iterable
@@ -15,7 +15,7 @@ from soundini.base.pixels import flow_ends, grey, read
 _EROSION = 9
 """Side in pixels of the kernel that removes the edge of a mask."""
 _DETAIL_SIGMA = 4
-"""Deviation in pixels of the blur whose remainder counts as detail."""
+"""Sigma in pixels of the Gaussian blur that is subtracted from a frame to leave its detail."""
 _MIN_PIXELS = 9
 
 
@@ -26,7 +26,7 @@ def measure_film(
 
     Returns:
         ``detail`` and ``warp`` (the error along the source's flow) in grey levels; ``steadiness``, the correlation of the
-        detail along the film's own flow; and ``motion``, the distance between both flows in pixels a second.
+        detail along the flow of ``frames``; and ``motion``, the distance between both flows in pixels per second.
     """
     solid = [(mask > 0.5).astype(np.float32) for mask in _halved(masks)]
     cores = (cv2.erode(mask, np.ones((_EROSION, _EROSION)), borderValue=0) for mask in solid)

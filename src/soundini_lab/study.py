@@ -81,7 +81,7 @@ def key_path(page: Path) -> Path:
 
 
 def find_edits(suite: Suite, folder: Path, run: Path) -> Edits:
-    """Find the edits of a benchmark's run, also if another release made them.
+    """Find the edits of a benchmark's run, even if another soundini release made them.
 
     Such a release can have other defaults, which change the hashes in the names of the folders, and settings that this one
     refuses. So its edits are found by their names alone.
@@ -137,9 +137,9 @@ def write_study(edits: Edits, page: Path, seed: int = 0) -> int:
         first, *others = files
         for other in others:
             a, b = (first, other) if rng.random() < 0.5 else (other, first)
-            shown = {"id": rng.bytes(4).hex()}
-            shown |= {"a": data_url("video/mp4", files[a]), "b": data_url("video/mp4", files[b])}
-            pairs.append((Pair(clip=clip, sound=sound, a=a, b=b), shown))
+            videos = {"id": rng.bytes(4).hex()}
+            videos |= {"a": data_url("video/mp4", files[a]), "b": data_url("video/mp4", files[b])}
+            pairs.append((Pair(clip=clip, sound=sound, a=a, b=b), videos))
     if not pairs:
         raise ConfigError("there is nothing to compare: the suite has a single variant")
     order = rng.permutation(len(pairs))

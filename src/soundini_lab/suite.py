@@ -1,7 +1,7 @@
 """Read a benchmark suite from YAML, and run its jobs.
 
-A suite lists clips, sounds and *variants*, which are the methods or settings to compare. A *job* edits one clip by one sound
-with one variant, and measures the result. A *turning* sound cross-fades from one recording to another during the clip.
+A suite lists clips, sounds and *variants*, which are the methods or settings to compare. A *job* edits one clip by one sound with
+one variant, and measures the result. A changing (*turning*) sound cross-fades between two recordings during the clip.
 """
 
 import re
@@ -36,7 +36,7 @@ from soundini.models.compute import pick_device
 from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack
 from soundini.models.store import SMALL_PACK
-from soundini_lab.judge import TURNS, Judge, class_columns
+from soundini_lab.judge import CHANGE_SEPARATOR, Judge, class_columns
 from soundini_lab.measure import EditMeasures, find_clip, measure_edit
 from soundini_lab.peak_memory import watch_memory
 from soundini_lab.recipes import read_settings
@@ -160,7 +160,7 @@ class Suite(Section):
     @classmethod
     def _only_turns_have_two_files(cls, sounds: dict[str, Any]) -> dict[str, Any]:
         for name, files in sounds.items():
-            if (TURNS in name) == isinstance(files, str):
+            if (CHANGE_SEPARATOR in name) == isinstance(files, str):
                 raise ValueError(f"{name!r}: fire has one file, fire-to-rain has two")
         return sounds
 
@@ -219,7 +219,7 @@ class Suite(Section):
 
 
 def load_suite(path: Path, folder: Path, models: str | None = None) -> Suite:
-    """Read a suite, and check its files and settings. ``models`` replace those that it names."""
+    """Read a suite, and check its files and settings. ``models`` overrides the suite's own models."""
     suite = read_suite(path, folder, models)
     for variant in suite.compared:
         suite.recipe(variant)
@@ -295,7 +295,7 @@ class BenchmarkJob:
 
     @cached_property
     def row(self) -> dict[str, str | float | None]:
-        """Figures for tables, by name. Memory is in GiB."""
+        """Metrics for tables, by name. Memory is in GiB."""
         measures = self.measures
         seams = self.figures["seams"]
         before, after = measures.probability
@@ -344,7 +344,7 @@ def plan_jobs(suite: Suite, folder: Path, run: Path) -> list[BenchmarkJob]:
 
     The name of the folder has a hash of the media, the masks, the settings and the models' name. It does not depend on the
     weights, the device or the machine, so that ``soundini study`` finds the edits on another machine. But :func:`run_job` only
-    reuses figures from the same machine and weights.
+    reuses results from the same machine and weights.
     """
     jobs = []
     hashes = {s: [file_hash(folder / file) for file in suite.files(s)] for s in suite.sounds}
@@ -384,13 +384,13 @@ def plan_jobs(suite: Suite, folder: Path, run: Path) -> list[BenchmarkJob]:
 
 
 def run_job(job: BenchmarkJob, models: ModelCache, judge: Judge | None) -> BenchmarkJob:
-    """Make and measure an edit unless that is done, and return the job with its figures.
+    """Make and measure an edit, or reuse its cached results, and return the job with its metrics.
 
     An edit that was measured without this judge, or without CLIP, is measured again.
     """
-    maker, pack = made_by(job.request, models), models.open(job.request)
+    cache_key, pack = made_by(job.request, models), models.open(job.request)
     path = job.request.output.with_name(_FIGURES_FILE)
-    figures = read_figures(path, maker) or {}
+    figures = read_figures(path, cache_key) or {}
     stored = replace(job, figures=figures)
     if _is_complete(stored):
         is_judged = judge is None or figures.get("judge") == judge.name
@@ -401,11 +401,11 @@ def run_job(job: BenchmarkJob, models: ModelCache, judge: Judge | None) -> Bench
         figures = _edit(job, pack)
     measures = finish(measure_edit(job.request, job.request.output, judge, job.sound, pack))
     figures |= {"measures": measures.record(), "judge": judge.name if judge else None}
-    return replace(job, figures=write_figures(path, maker, figures))
+    return replace(job, figures=write_figures(path, cache_key, figures))
 
 
 def made_by(request: EditRequest, models: ModelCache) -> dict[str, Any]:
-    """Describe the weights and the machine, which affect an edit beside its request."""
+    """Return the cache key of an edit's results: the weights and the machine, which affect an edit beside its request."""
     compute = request.recipe.compute
     device = pick_device(compute.device)
     device_name = torch.cuda.get_device_name(device) if device.type == "cuda" else device.type
@@ -415,7 +415,7 @@ def made_by(request: EditRequest, models: ModelCache) -> dict[str, Any]:
 
 
 def _is_complete(job: BenchmarkJob) -> bool:
-    """Return whether a job has its edit, and every figure of its row."""
+    """Return whether a job's edited file and all metrics of its row exist."""
     try:
         return bool(job.row) and job.request.output.exists()
     except ValueError, AttributeError, KeyError, TypeError:

@@ -93,7 +93,7 @@ class Table(NamedTuple):
 
 
 def _write_frames(path: Path, jobs: Sequence[BenchmarkJob]) -> None:
-    """Write a sheet with a few frames of the source and of each job's edit. The first source frame shows the region."""
+    """Write a contact sheet with a few frames of the source and of each job's edit. The first source frame shows the region."""
     source, masks = jobs[0].source_frames()
     source[0] = overlay(source[0], masks[0])
     videos = {"source": source} | {job.variant: job.edited_frames() for job in jobs}
@@ -122,7 +122,7 @@ def _loudness_plot(jobs: Sequence[BenchmarkJob]) -> str:
 
 
 def _sweep_plot(suite: Suite, jobs: Sequence[BenchmarkJob]) -> str:
-    """Plot warp error against added motion, for each point of the sweep, as SVG. Without a sweep, return no text.
+    """Plot warp error against added motion, for each point of the sweep, as SVG. Without a sweep, return "".
 
     Both axes are logarithmic unless a value is 0. A line shows the error of the source, which edits that move with the source
     cannot go below.
@@ -195,13 +195,13 @@ def summarise(jobs: Sequence[BenchmarkJob]) -> Table:
     """Compute the means of each variant over its jobs. Columns without values are left out."""
     head = [""]
     columns = [list(dict.fromkeys(job.variant for job in jobs))]
-    for key, title, digits, better in COLUMNS:
+    for key, title, digits, direction in COLUMNS:
         values_by_variant = _finite_values(jobs, key)
         mean_of = {variant: sum(v) / len(v) for variant, v in values_by_variant.items() if v}
         if not mean_of:
             continue
-        has_best = better and len(set(mean_of.values())) > 1
-        best = max(better * mean for mean in mean_of.values())
+        has_best = direction and len(set(mean_of.values())) > 1
+        best = max(direction * mean for mean in mean_of.values())
         column = []
         for variant, values in values_by_variant.items():
             if variant not in mean_of:
@@ -210,7 +210,7 @@ def summarise(jobs: Sequence[BenchmarkJob]) -> Table:
             low, high = bootstrap_interval(values)
             mean, low, high = (f"{value:.{digits}f}" for value in (mean_of[variant], low, high))
             text = mean if low == high else f"{mean} ({low} to {high})"
-            is_best = has_best and better * mean_of[variant] == best
+            is_best = has_best and direction * mean_of[variant] == best
             column.append(f"**{text}**" if is_best else text)
         head.append(title)
         columns.append(column)

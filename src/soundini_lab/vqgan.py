@@ -46,7 +46,7 @@ _RIDGE = 1e-3
 
 @torch.no_grad()
 def _initialise_as_averages(vqgan: VQGAN, crops: Tensor, seed: int = 0) -> None:
-    """Initialise a network to reproduce the mean colour of each cell.
+    """Initialise a VQGAN to reproduce the mean colour of the image patch under each latent.
 
     Residual branches are initially zero, and the layers between them are rotations of averages. Latents are the scaled principal
     components of the encoder's output for some crops, and the last convolution is fitted to these crops.
@@ -138,9 +138,9 @@ _USAGE_DECAY = 0.9
 """Decay of the running average of a code's uses per step."""
 
 _MIN_USAGE = 0.03
-"""Uses per step below which a code counts as dead."""
+"""Minimum uses per step. A code that is used less is dead, and is replaced."""
 
-_COLOUR_CELL = 4
+_COLOUR_BLOCK_SIDE = 4
 """Side in pixels of the squares over which colours are averaged."""
 
 _INITIAL_CROPS = 64
@@ -296,17 +296,17 @@ def adversarial_loss(
         loss = loss + recipe.codebook * (codebook + recipe.commitment * commitment)
     metrics = {"l1": l1, "colour": colour, "perceptual": perceptual_loss, "codebook": codebook}
     metrics |= {"used": networks.used(), "perplexity": networks.perplexity()}
-    fooled = weight = discriminator_loss = torch.zeros(())
+    g_loss = weight = discriminator_loss = torch.zeros(())
     if step >= recipe.discriminator_from:
-        fixed = {name: value.detach() for name, value in discriminator.named_parameters()}
-        fooled = -functional_call(discriminator, fixed, (decoded,)).mean()
+        frozen = {name: value.detach() for name, value in discriminator.named_parameters()}
+        g_loss = -functional_call(discriminator, frozen, (decoded,)).mean()
         # an untrained discriminator would only do harm
         rise = min(1.0, (step - recipe.discriminator_from) / recipe.discriminator_rise)
         factor = recipe.adversarial * rise
-        weight = factor * balance(reconstruction, fooled, vqgan.decoder.conv_out.weight)
+        weight = factor * balance(reconstruction, g_loss, vqgan.decoder.conv_out.weight)
         discriminator_loss = hinge(discriminator(crops), discriminator(decoded.detach()))
-        loss = loss + weight * fooled + discriminator_loss
-    return loss, metrics | {"fooled": fooled, "discriminator": discriminator_loss, "lambda": weight}
+        loss = loss + weight * g_loss + discriminator_loss
+    return loss, metrics | {"fooled": g_loss, "discriminator": discriminator_loss, "lambda": weight}
 
 
 def colour_distance(a: Tensor, b: Tensor) -> Tensor:
@@ -315,15 +315,15 @@ def colour_distance(a: Tensor, b: Tensor) -> Tensor:
     Photographs vary much more in lightness than in hue. So the L1 loss hardly depends on hue, and a short training with it alone
     gives grey images.
     """
-    means = F.avg_pool2d(a - b, _COLOUR_CELL)[:, None]
+    means = F.avg_pool2d(a - b, _COLOUR_BLOCK_SIDE)[:, None]
     return (COLOURS.to(a)[..., None, None] * means).sum(2).abs().mean()
 
 
-def balance(reconstruction: Tensor, fooled: Tensor, last: Tensor) -> Tensor:
-    """Compute the weight of the second loss: the ratio of the two losses' gradients in a layer."""
+def balance(reconstruction: Tensor, g_loss: Tensor, last: Tensor) -> Tensor:
+    """Compute the adaptive weight of the generator loss: the ratio of the two losses' gradient norms for the weights ``last``."""
     norms = [
         torch.autograd.grad(loss, last, retain_graph=True)[0].norm()
-        for loss in (reconstruction, fooled)
+        for loss in (reconstruction, g_loss)
     ]
     return (norms[0] / (norms[1] + 1e-4)).clamp(0, _MAX_BALANCE).detach()
 

@@ -107,13 +107,13 @@ class Benchmark:
         from soundini.cli.files import check_picture
         from soundini.cli.progress import counter
         from soundini.sampling.pipeline.pipeline_soundini import SoundiniPipeline
-        from soundini_lab.claim_cases import davis_cases, demo_cases, real_films
+        from soundini_lab.claim_cases import davis_cases, demo_cases, real_videos
         from soundini_lab.claim_edits import Examiner, variants_of
         from soundini_lab.claims import write_claims
         from soundini_lab.judge import Judge
 
         cases = demo_cases() if self.data is None else davis_cases(self.data)
-        real = {} if self.data is None else real_films(self.data)
+        real = {} if self.data is None else real_videos(self.data)
         pipe = SoundiniPipeline.from_pretrained().to("auto")
         make_folder_of(page := self.run_folder / "claims.md")
         sheet = check_picture(page.with_suffix(".png"), force=self.force)

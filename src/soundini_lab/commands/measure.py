@@ -1,4 +1,4 @@
-"""The command ``soundini measure``, which prints the figures of one edit."""
+"""The command ``soundini measure``, which prints the metrics of one edit."""
 
 import json
 from collections.abc import Mapping
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from soundini_lab.measure import EditMeasures
 
 _SUMMARIES = ("probability", "likeness", "follows_loudness", "follows_turn", "peaks_align")
-"""Properties of the measures that the JSON file holds beside their fields."""
+"""Properties of ``EditMeasures`` that are written to the JSON file in addition to its fields."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -90,7 +90,7 @@ class Measure:
 
         with Console(soft_wrap=True).status("measuring") as status:
             events = measure_edit(request, self.video, judge, sound, number=number)
-            return finish(events, lambda seen: status.update(f"measuring {seen.done}/{seen.total}"))
+            return finish(events, lambda read: status.update(f"measuring {read.done}/{read.total}"))
 
 
 def _sound_classes(text: str) -> list[str]:
@@ -106,7 +106,7 @@ def _sound_classes(text: str) -> list[str]:
 
 
 def _table(measures: EditMeasures, seams: Mapping[str, float] | None) -> str:
-    """Format the figures, one per line. The seams come from the recipe."""
+    """Format the metrics, one per line. ``seams``, the changes at the borders of sampling windows, come from the recipe file."""
     motion = f"{measures.motion or 0:.2%} of the frame's shorter side per frame (region, relative to the source's flow)"
     lines = {
         "frames": str(len(measures.change)),

@@ -1,4 +1,4 @@
-"""What the commands ``measure`` and ``benchmark`` share."""
+"""Helpers shared by the commands ``measure``, ``benchmark`` and ``study``."""
 
 from pathlib import Path
 from typing import TYPE_CHECKING

@@ -195,7 +195,7 @@ class Train:
 
 
 def _is_first_process() -> bool:
-    """Return false in all but one of the processes that ``torchrun`` started."""
+    """Return whether this is rank 0 of the processes that ``torchrun`` started, or the only process."""
     return os.environ.get("RANK", "0") == "0"
 
 

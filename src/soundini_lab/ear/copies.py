@@ -1,4 +1,4 @@
-"""Keep copies of held-out recordings out of the training of the sound classifier. Games and apps share many of their sounds.
+"""Remove duplicates of held-out recordings from the sound classifier's training data. Games and apps share many sounds.
 
 Candidates are found by the features of the *teacher*, YAMNet, and confirmed by correlating their spectral fingerprints. A
 recording's *origin* is its repository, and its *split* is ``train``, ``dev`` or ``test``.
@@ -19,21 +19,21 @@ from soundini_lab.runs import short_hash
 ESC_FOLD = "caitlinnguyen0/ESC-50"
 TEXTURES = "emannes/sound-textures"
 _WHOLE_TEST_SETS = (ESC_FOLD, TEXTURES)
-"""Origins from which no recording is removed."""
+"""Test sets that are kept complete: none of their recordings is removed."""
 _MAX_CANDIDATES = 8
 _CANDIDATE_COSINE = 0.65
-"""Cosine of the teacher's features above which fingerprints are compared."""
+"""Minimum cosine between the teacher's features of two recordings for their fingerprints to be compared."""
 _COPY_COSINE = 0.96
 """Cosine above which two recordings are copies, whatever their fingerprints."""
 _COPY_CORRELATION = 0.6
 _HOP_SAMPLES = 1024
 """Samples between two rows of a fingerprint."""
 _BAND_EDGES = (2, 4, 7, 10, 14, 19, 26, 35, 47, 63, 85)
-"""Bins of a fingerprint's bands. They end below 4 kHz, which every copy keeps."""
+"""Edges of a fingerprint's bands, in FFT bins. They end below 4 kHz, so that they survive any downsampling of a copy."""
 
 
 def of_split(run: Path, data: Path, split: str) -> list[Recording]:
-    """Load the recordings of a split from the folder of a training with the shipped sources."""
+    """Load the recordings of a split from the cache of a training run that used the default list of repositories."""
     recordings = without_copies(load_recordings(run / CACHE, read_sources(), data), run / CACHE)
     return [each for each in recordings if each.split == split]
 
@@ -43,7 +43,7 @@ def labelled(run: Path, data: Path, split: str) -> list[Recording]:
 
 
 def without_copies(recordings: Sequence[Recording], cache: Path) -> list[Recording]:
-    """Keep one of each held-out recording and its copies, and remember which in the cache."""
+    """Remove the duplicates of held-out recordings, so that one of each remains. The decision is cached."""
     listed = [(each.origin, each.name, each.split) for each in recordings]
     path = cache / f"copies-{short_hash({'recordings': listed})}.json"
     if not path.exists():
@@ -54,7 +54,7 @@ def without_copies(recordings: Sequence[Recording], cache: Path) -> list[Recordi
 
 
 def _cut_from_test_uploads(recordings: Sequence[Recording]) -> Iterator[Recording]:
-    """Yield what was cut from the same upload to Freesound as a test recording."""
+    """Yield the train and dev recordings that were cut from the same Freesound upload as a test recording."""
     tested = {each.freesound_id for each in recordings if each.split == "test"} - {""}
     return (each for each in recordings if each.split != "test" and each.freesound_id in tested)
 
@@ -62,7 +62,7 @@ def _cut_from_test_uploads(recordings: Sequence[Recording]) -> Iterator[Recordin
 def _acoustic_copies(recordings: Sequence[Recording]) -> set[Recording]:
     """Find the recordings to drop as copies of others. The split ``test`` has precedence over ``dev``, and both over ``train``.
 
-    A copy in the data folder removes the held-out one, because other models may have learned from that folder.
+    If the copy is training data of the user's data folder, the held-out recording is dropped: other models may have seen it.
     """
     features = np.stack([each.features for each in recordings]).astype(np.float32)
     features -= features.mean(0)
@@ -116,10 +116,10 @@ def are_copies(first: Recording, second: Recording) -> bool:
 
 @lru_cache(maxsize=16_384)
 def _fingerprint(recording: Recording) -> np.ndarray:
-    """Compute the fine structure, which survives a change of level, colour or codec: ``[frames, bands]``."""
+    """Compute the changes of log band energies, ``[frames, bands]``, which are robust to gain, equalisation and codecs."""
     waveform = recording.waveform(0, len(recording.samples) // _HOP_SAMPLES * _HOP_SAMPLES)
-    thinned = waveform.reshape(-1, 4) @ np.ones(4, np.float32)
-    frames = np.lib.stride_tricks.sliding_window_view(thinned, _HOP_SAMPLES // 2)[
+    downsampled = waveform.reshape(-1, 4) @ np.ones(4, np.float32)
+    frames = np.lib.stride_tricks.sliding_window_view(downsampled, _HOP_SAMPLES // 2)[
         :: _HOP_SAMPLES // 4
     ]
     power = np.abs(np.fft.rfft(frames * np.hanning(_HOP_SAMPLES // 2))) ** 2

@@ -1,7 +1,7 @@
 """Load the recordings that the training of the sound classifier has cached, with their labels and their split.
 
-The *teacher* is YAMNet. A *class* is one of its sounds, such as ``Thunder``. Classes for which an edit shows the same thing
-(the same *picture*) count as equally right. A *kind* is one of the eight coarser labels of the user's data folder.
+The *teacher* is YAMNet, and a *class* is one of its sounds, such as ``Thunder``. Classes for which an edit shows the same subject
+are equally correct. A *kind* is one of the eight coarser labels of the user's data folder, such as ``sea``.
 """
 
 import re
@@ -30,23 +30,23 @@ KIND_CLASS = {
     "snow_wind": "Wind",
     "underwater": "Gurgling",
 }
-"""The class that each of the eight kinds of the labelled data folder teaches."""
+"""The teacher's class that corresponds to each kind."""
 LEVEL_SAMPLES = RATE // 10
 """Samples over which a level is measured."""
 _FREESOUND = re.compile(r"(?<![\d-])\d-(\d+)-[A-Z]\b|(?:^|/)(\d{3,})(?:-\d-\d+-\d+\.|__)")
-"""Freesound's number in a name of ESC-50, of UrbanSound8K, or of a download."""
+"""The Freesound ID in a file name from ESC-50, UrbanSound8K or a direct download."""
 
 
 @dataclass(frozen=True, eq=False)
 class Recording:
-    """The beginning of a file, at a peak of 1.
+    """The first seconds of a sound file, normalised to a peak of 1.
 
     Args:
-        origin: its repository, ``OWN`` or ``SYNTHETIC_ORIGIN``.
+        origin: its repository, ``OWN`` for the user's data folder, or ``SYNTHETIC_ORIGIN``.
         labels: classes that its name or its collection gives it; often none.
-        samples: ``int16``, mapped from the cache.
-        features: the teacher's, of its loudest seconds.
-        logits: the teacher's, of the same seconds.
+        samples: ``int16``, memory-mapped from the cache.
+        features: the teacher's features for the loudest seconds.
+        logits: the teacher's logits for the same seconds.
     """
 
     origin: str
@@ -73,14 +73,14 @@ class Recording:
 
     @cached_property
     def right(self) -> np.ndarray:
-        """Which classes give the picture of one of its labels, ``bool [classes]``."""
+        """The correct classes, ``bool [classes]``: those for which an edit shows the same subject as for one of the labels."""
         return same_picture()[[list(read_table()).index(name) for name in self.labels]].sum(0) > 0
 
     @cached_property
     def levels(self) -> np.ndarray:
         """The amplitude of each tenth of a second."""
-        whole = len(self.samples) // LEVEL_SAMPLES * LEVEL_SAMPLES
-        return self.waveform(0, whole).reshape(-1, LEVEL_SAMPLES).std(1) + 1e-9
+        end = len(self.samples) // LEVEL_SAMPLES * LEVEL_SAMPLES
+        return self.waveform(0, end).reshape(-1, LEVEL_SAMPLES).std(1) + 1e-9
 
     def waveform(self, first: int = 0, stop: int | None = None) -> np.ndarray:
         return self.samples[first:stop] / np.float32(FULL_SCALE)
@@ -93,9 +93,9 @@ def load_recordings(cache: Path, sources: Iterable[Repository], data: Path) -> l
         for each in _cached(cache, source.repository, source.split):
             labels = labels_of(each.origin, each.name, each.seconds, is_test=each.split == "test")
             recordings.append(replace(each, labels=labels))
-    of_effect = {row.effect: name for name, row in reversed([*read_table().items()])} | KIND_CLASS
+    by_effect = {row.effect: name for name, row in reversed([*read_table().items()])} | KIND_CLASS
     for each in _cached(cache, SYNTHETIC_ORIGIN, "train"):
-        recordings.append(replace(each, labels=(of_effect[each.name.partition("/")[0]],)))
+        recordings.append(replace(each, labels=(by_effect[each.name.partition("/")[0]],)))
     return recordings
 
 
@@ -114,7 +114,7 @@ def _cached(cache: Path, origin: str, split: str) -> Iterator[Recording]:
 
 
 def _of_data_folder(cache: Path, folder: Path) -> Iterator[Recording]:
-    """Yield the recordings of the labelled data folder, named by where they come from. Its held-out side is for the test."""
+    """Yield the recordings of the user's data folder, named by their source. Its held-out files join the split ``test``."""
     rows = [row for row in read_manifest(folder / "sounds.csv") if row["label"] in SOUND_CLASS]
     cached = {each.name: each for each in _cached(cache, OWN, "train")}
     for row, side in zip(rows, sides(rows, SOUND_SHARES), strict=True):

@@ -1,7 +1,7 @@
 """Train the network that tells sounds of nature apart by their *course*: how level and spectrum develop over several seconds.
 
-``soundini.sound.hearing.course`` runs its weights without torch, and ``bench/train_voices_and_course.py`` writes them. Its
-*answers* are the effects in ``NATURE``, and one more for any other sound.
+``soundini.sound.hearing.course`` runs its weights without torch, and ``bench/train_voices_and_course.py`` writes them. Its output
+classes, the *answers*, are the effects in ``NATURE``, and one more for any other sound.
 """
 
 from collections import Counter
@@ -28,25 +28,25 @@ from soundini_lab.ear.voices import clean_voices
 
 _OTHER = len(NATURE)
 _CHANCES = {"explosion": 0.05, "underwater": 0.05, "rain": 0.12, "gust": 0.11, "thunderstorm": 0.1}
-"""Chance that an example is of an effect. Unlisted effects have 0.09, and what is left goes to all other sounds."""
+"""Probability of drawing an example of each effect. Unlisted effects have 0.09, and the rest goes to all other sounds."""
 _FAULTS = {field.with_wind: 0.12, field.with_automatic_gain: 0.15, field.clipped: 0.1}
-"""Faults of a recorder, with the chance of each."""
+"""Augmentations that imitate a poor recorder, with the probability of each."""
 _ALTERED_SHARE = 0.7
-"""Share of the examples with another speed and microphone."""
+"""Fraction of the examples that are augmented with another speed and microphone."""
 _VOICED_SHARE = 0.3
 _MIXED_STORM_SHARE = 0.4
-"""Share of the storms that are mixed from rain and a clap of thunder."""
+"""Probability that a single thunderclap is mixed into rain to make a storm."""
 _HIDDEN_UNITS = 256
 _STEPS = 2000
 _BATCH = 256
 _LEARNING_RATE = 0.003
 _WEIGHT_DECAY = 3.0
 _OFFSETS = {"gust": 1.0, "explosion": -0.8, "": 0.4}
-"""Added to the logits, as tuned on the development split. The last is for any other sound."""
+"""Added to the logits, as tuned on the development split. The empty key is for any other sound."""
 
 
-class Courses:
-    """Draws altered parts of labelled recordings. A repository with many recordings gets less than its share."""
+class CourseSampler:
+    """A sampler of augmented excerpts of labelled recordings. Repositories with many recordings are down-weighted."""
 
     def __init__(self, recordings: Sequence[Recording]) -> None:
         self._voices = clean_voices(recordings)
@@ -59,7 +59,7 @@ class Courses:
             self._chances.append(chances / chances.sum())
 
     def draw(self, rng: np.random.Generator) -> tuple[np.ndarray, np.ndarray]:
-        """Return the description of a course, and which answers are right."""
+        """Return the features of a random excerpt, and a mask of the correct answers."""
         chances = [_CHANCES.get(name, 0.09) for name in NATURE]
         main = self._choose(rng.choice(_OTHER + 1, p=[*chances, 1 - sum(chances)]), rng)
         right, waveform = _answers(main), main.waveform()
@@ -71,7 +71,7 @@ class Courses:
             waveform = with_event(
                 rain, main, seconds, rng.uniform(3, 14), rng.uniform(0, 0.6 * seconds)
             )
-        is_sustained = evenness(main) > STEADY / 3  # otherwise only its tail may be cut out
+        is_sustained = evenness(main) > STEADY / 3  # a random crop could miss a short event
         first = rng.integers(max(1, len(waveform) - length)) * is_sustained
         columns = self._altered(waveform[first : first + length], rng)
         return describe_course(columns), np.isin(range(_OTHER + 1), right)
@@ -101,12 +101,12 @@ def _answers(recording: Recording) -> list[int]:
 def train_course(
     recordings: Sequence[Recording], examples: int = 24_000, seed: int = 0
 ) -> dict[str, Tensor]:
-    """Return the weights, without a bias towards frequent answers. The shipped network removes the voices from the examples."""
-    courses, numbers = Courses(recordings), trange(examples, desc="course", disable=None)
+    """Train with logit adjustment for frequent answers, and return the weights. The shipped voice network cleans the examples."""
+    courses, numbers = CourseSampler(recordings), trange(examples, desc="course", disable=None)
     drawn = zip(*(courses.draw(np.random.default_rng([seed, n])) for n in numbers), strict=True)
-    described, right = (torch.from_numpy(np.stack(each)) for each in drawn)
-    mean, spread = described.mean(0), described.std(0) + 1e-3
-    x, prior = (described - mean) / spread, (right.float().mean(0) + 1e-3).log()
+    features, right = (torch.from_numpy(np.stack(each)) for each in drawn)
+    mean, std = features.mean(0), features.std(0) + 1e-3
+    x, prior = (features - mean) / std, (right.float().mean(0) + 1e-3).log()
     with seeded(seed):
         hidden, logits = (
             nn.Linear(x.shape[1], _HIDDEN_UNITS),
@@ -122,7 +122,7 @@ def train_course(
             optimizer.zero_grad()
             label_loss(scores + prior, right[rows]).backward()
             optimizer.step()
-    kernel = hidden.weight.detach() / spread
+    kernel = hidden.weight.detach() / std
     offsets = torch.tensor([_OFFSETS.get(name, 0.0) for name in (*NATURE, "")])
     return {
         "hidden.weight": kernel,

@@ -1,7 +1,7 @@
 """Train the *ear*, our sound classifier, for ``soundini train ear``.
 
 Its network is first distilled from the *teacher*, YAMNet. Then the network is frozen, and a linear head is fitted on the labels.
-A class's *picture* is what an edit shows for it, and all classes with the right picture count as right.
+A prediction is correct (``right``) if an edit would show the same subject for it as for the label.
 """
 
 import json
@@ -23,7 +23,7 @@ from soundini_lab.ear.mixtures import Mixtures
 from soundini_lab.ear.network import EarNetwork
 from soundini_lab.ear.sources import CACHE, SOURCES, fill_cache, loud_windows, read_sources
 from soundini_lab.ear.teacher import Teacher
-from soundini_lab.ear.training import Components, Lessons, distil, label_loss
+from soundini_lab.ear.training import DistillationBatches, PcaProjection, distil, label_loss
 from soundini_lab.loop import TrainEvent, write_tensors
 from soundini_lab.recipes import EarRecipe
 
@@ -33,17 +33,17 @@ _BATCH = 512
 _LEARNING_RATE = 0.003
 _WEIGHT_DECAY = 0.05
 _TEMPERATURE = 1.33
-"""Divides the scores, which are too confident on recordings from other origins."""
+"""Softmax temperature. Without it, the scores are overconfident on recordings from unseen sources."""
 _PRIOR_WEIGHT = 0.5
-"""How far the head forgets how often each picture was labelled."""
+"""Strength of the logit adjustment that removes the bias towards frequently labelled subjects."""
 _MIN_SHARE = 0.002
-"""Share of the labels that the rarest picture is taken to have."""
+"""Smoothing term that is added to the frequency of each subject before its logarithm is taken."""
 _OFFSETS = {"music": 0.3, **dict.fromkeys(NATURE, 0.9)}
 """Added to the logits of the effects that users bring most often."""
 _VOICED_SHARE = 0.5
-"""Share of the head's altered windows over which somebody talks."""
+"""Fraction of the head's augmented windows that are mixed with speech."""
 _TRAINING_LAYERS = ("to_", "tags", "labels")
-"""Prefixes of the layers that are not written."""
+"""Prefixes of the layers that only training needs. They are not saved."""
 
 
 def make_ear(
@@ -60,12 +60,12 @@ def make_ear(
     yield from fill_cache(sources, clones, data, teacher, run / CACHE)
     recordings = without_copies(load_recordings(run / CACHE, sources, data), run / CACHE)
     recordings = [each for each in recordings if each.split == "train"]
-    lessons = Lessons(Mixtures(recordings), teacher, recipe)
+    batches = DistillationBatches(Mixtures(recordings), teacher, recipe)
     with seeded(recipe.seed):
-        network = EarNetwork(lessons[0][2])
-    yield from distil(network, lessons, recipe, run)
+        network = EarNetwork(batches[0][2])
+    yield from distil(network, batches, recipe, run)
     labelled = [each for each in recordings if each.labels and each.seconds >= 2]
-    examples = _hear_examples(network, Mixtures(labelled, _VOICED_SHARE), recipe.seed)
+    examples = _embed_examples(network, Mixtures(labelled, _VOICED_SHARE), recipe.seed)
     state = network.state_dict()
     weights = {n: x for n, x in state.items() if x.ndim and not n.startswith(_TRAINING_LAYERS)}
     weights |= _fit_outputs(network, examples, recipe.seed)
@@ -74,7 +74,7 @@ def make_ear(
 
 
 class Examples(NamedTuple):
-    """For each window of sound: the network's features, which classes are right, and how often it is drawn."""
+    """For each window of sound: the network's features, a mask of the correct classes, and its sampling weight."""
 
     hidden: Tensor
     right: Tensor
@@ -82,18 +82,18 @@ class Examples(NamedTuple):
 
 
 @torch.no_grad()
-def _hear_examples(network: EarNetwork, mixtures: Mixtures, seed: int) -> Examples:
-    """Hear each labelled recording as it is, and as many altered windows."""
+def _embed_examples(network: EarNetwork, mixtures: Mixtures, seed: int) -> Examples:
+    """Compute the features of each labelled recording, and of the same number of augmented windows."""
     rng, hidden, right = np.random.default_rng(seed), [], []
     recordings, count = mixtures.recordings, len(mixtures.recordings)
     for first in range(0, count, 16):
         batch = recordings[first : first + 16]
-        altered, of_altered = mixtures.draw(len(batch), rng)
+        altered, altered_right = mixtures.draw(len(batch), rng)
         clean = [loud_windows(each.waveform()) for each in batch]
         features = network(torch.from_numpy(np.concatenate([altered, *clean])))[0]
-        of_mixtures, *parts = features.split([len(batch), *map(len, clean)])
-        hidden.append(torch.stack([of_mixtures, torch.stack([x.mean(0) for x in parts])], 1))
-        right.append(np.stack([of_altered, [each.right for each in batch]], 1))
+        altered_features, *parts = features.split([len(batch), *map(len, clean)])
+        hidden.append(torch.stack([altered_features, torch.stack([x.mean(0) for x in parts])], 1))
+        right.append(np.stack([altered_right, [each.right for each in batch]], 1))
     chances = np.stack([np.full(count, 1 / count), mixtures.chances], 1)
     fields = (
         torch.cat(hidden),
@@ -104,13 +104,13 @@ def _hear_examples(network: EarNetwork, mixtures: Mixtures, seed: int) -> Exampl
 
 
 def _fit_outputs(network: EarNetwork, examples: Examples, seed: int) -> dict[str, Tensor]:
-    """Return the three linear layers of the ear.
+    """Fit the head, and return the weights of the ear's three output layers: ``logits``, ``features`` and ``scores``.
 
-    Training adds the log share of each picture to its logit and listening does not, so classes without recordings stay possible.
+    The log frequency of each subject is added to its logit in training only, so classes without recordings stay possible.
     """
     hidden, right, chances = examples
     generator = torch.Generator().manual_seed(seed)
-    project = Components(
+    project = PcaProjection(
         hidden[chances.multinomial(len(hidden), True, generator=generator)], _FEATURES
     )
     head = nn.Parameter(torch.zeros(right.shape[1], _FEATURES))

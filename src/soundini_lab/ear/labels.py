@@ -1,6 +1,6 @@
 """Label public recordings by the words in their paths, with the rules of ``recipes/ear-labels.yaml``.
 
-A label is a class of the sound classifier, such as ``Thunder``. A class's *picture* is what an edit shows for it.
+A label is a class of the sound classifier, such as ``Thunder``.
 """
 
 import re
@@ -18,7 +18,7 @@ _ESC_FILE = re.compile(r"(?<![\d-])[1-5]-\d+-[A-Z]-([1-4]?\d)\b")
 
 
 def labels_of(origin: str, path: str, seconds: float, *, is_test: bool) -> tuple[str, ...]:
-    """Return the classes that a path names, in the order of their words. Any of them is right."""
+    """Return the classes that the words of a path name, in their order in the path. Each of them is a correct label."""
     rules, whole_path = _rules(), f"{origin}/{path}"
     if patterns := rules["collections"].get(origin):
         found = (names for text, names in patterns.items() if re.search(text, path, re.IGNORECASE))
@@ -38,7 +38,7 @@ def labels_of(origin: str, path: str, seconds: float, *, is_test: bool) -> tuple
 
 @cache
 def same_picture() -> np.ndarray:
-    """Return which classes have the same effect or first phrase, ``bool [classes, classes]``. Confusing them costs nothing."""
+    """Return which classes share an effect or first phrase, ``bool [classes, classes]``. Confusing those is not an error."""
     shown = [r.phrases[0] if r.effect == SAMPLED else r.effect for r in read_table().values()]
     return np.equal.outer(shown, shown)
 
@@ -47,8 +47,8 @@ def same_picture() -> np.ndarray:
 def _matching_classes(section: str, text: str) -> tuple[str, ...]:
     """Return the classes whose rules in a section of the file match a text, in the order of their matches."""
     found = {name: _whole_words(rule).search(text) for name, rule in _rules()[section].items()}
-    places = {name: match.start() for name, match in found.items() if match}
-    return tuple(sorted(places, key=places.__getitem__))
+    positions = {name: match.start() for name, match in found.items() if match}
+    return tuple(sorted(positions, key=positions.__getitem__))
 
 
 @cache

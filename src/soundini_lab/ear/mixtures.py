@@ -1,6 +1,6 @@
-"""Draw altered seconds of recordings, on which the sound classifier is trained.
+"""Draw the augmented one-second windows on which the sound classifier is trained.
 
-They have another speed, room and microphone, and some lie under a voice, a steady background (a *bed*) or a second sound.
+Speed, room and microphone are varied, and some windows are mixed with a voice, a steady background (a *bed*) or a second sound.
 """
 
 from collections import defaultdict
@@ -27,32 +27,32 @@ _FAULTS = {
     field.clipped: 0.1,
     field.compressed: 0.04,
 }
-"""Faults of a recorder, with the chance of each."""
+"""Augmentations that imitate a poor recorder, with the probability of each."""
 _LABELLED_SHARE = 0.62
 """Share of the windows whose main sound has a label."""
 _FAVOURED = {"Speech": 2.0, "Music": 1.5, **dict.fromkeys(KIND_CLASS.values(), 1.5)}
-"""Factors on the chances of the classes that matter most."""
+"""Factors on the sampling weights of the classes that matter most."""
 
 
 class Mixtures:
-    """Draws rare classes and small origins more often than their number suggests.
+    """A sampler of augmented windows, which oversamples rare classes and small repositories.
 
     Args:
-        voiced: share of the windows over which somebody talks.
+        voiced: fraction of the windows that are mixed with speech.
 
     Attributes:
-        chances: of each recording, to be the main sound of a window.
+        chances: the probability of each recording to be the main sound of a window.
     """
 
     def __init__(self, recordings: Sequence[Recording], voiced: float = 0.1) -> None:
         self.recordings, self._voiced = recordings, voiced
-        classes, pictures = list(read_table()), same_picture().argmax(1)
+        classes, subjects = list(read_table()), same_picture().argmax(1)
         names = [
             each.labels[0] if each.labels else classes[each.logits.argmax()] for each in recordings
         ]
         labelled = np.array([bool(each.labels) for each in recordings])
         seconds = np.array([each.seconds for each in recordings])
-        groups = list(zip(labelled, pictures[[classes.index(name) for name in names]], strict=True))
+        groups = list(zip(labelled, subjects[[classes.index(name) for name in names]], strict=True))
         origins = list(zip(groups, (each.source for each in recordings), strict=True))
         weights = _balanced(_balanced(seconds.clip(max=8) ** 0.8, origins, 0.75), groups, 0.55)
         weights *= np.where(labelled, [_FAVOURED.get(name, 1) for name in names], 1)
@@ -65,13 +65,13 @@ class Mixtures:
         self._beds = np.cumsum(weights * (seconds > 4) + 1e-12)
 
     def draw(self, count: int, rng: np.random.Generator) -> tuple[np.ndarray, np.ndarray]:
-        """Return inputs of the network, and the classes that are right for each. Without a label, none is."""
+        """Return inputs of the network, and a mask of the correct classes for each. The mask of an unlabelled window is empty."""
         drawn = [self.mix(self._choose(self._any, rng), rng) for _ in range(count)]
         windows, right = zip(*drawn, strict=True)
         return np.stack(windows), np.stack(right)
 
     def mix(self, main: Recording, rng: np.random.Generator) -> tuple[np.ndarray, np.ndarray]:
-        """Alter a second of one recording. Speech hides no other sound, so it changes no label."""
+        """Augment one second of a recording. Added speech does not change the label."""
         waveform, right, chance = _cut_second(main, rng), main.right, rng.random()
         is_speech = main.labels == ("Speech",)
         if chance < self._voiced:

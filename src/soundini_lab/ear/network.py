@@ -1,13 +1,13 @@
 """The network of the sound classifier, for training. ``soundini.sound.hearing.network`` runs its weights without torch.
 
-It is distilled from a *teacher*, YAMNet, so it has extra layers that predict the teacher's inner maps and logits.
+It is distilled from a *teacher*, YAMNet, so it has extra layers that predict the teacher's feature maps and logits.
 """
 
 import torch
 from torch import Tensor, nn
 
 from soundini.sound.hearing.spectra import BANDS, MIDDLE
-from soundini_lab.ear.teacher import Lesson
+from soundini_lab.ear.teacher import TeacherOutputs
 
 FEATURES = 512
 _FINE_CHANNELS = 112
@@ -37,13 +37,13 @@ class _Residual(nn.Module):
 
 
 class EarNetwork(nn.Module):
-    """A residual network on the teacher's bands, beside a small one that takes all bands as channels.
+    """A 2D residual network on the mel bands that the teacher sees, beside a small 1D network with all bands as channels.
 
     Args:
-        lesson: an example, which gives the sizes of the outputs.
+        teacher_outputs: an example of the teacher's outputs, which gives the sizes of the output layers.
     """
 
-    def __init__(self, lesson: Lesson) -> None:
+    def __init__(self, teacher_outputs: TeacherOutputs) -> None:
         super().__init__()
         self.fine = nn.Sequential(
             _conv_norm_relu(1, 16, 5, stride=2),
@@ -67,23 +67,23 @@ class EarNetwork(nn.Module):
         self.hidden = _conv_norm_relu(
             _FINE_CHANNELS + _COARSE_CHANNELS + _TOP_CHANNELS + _WIDE_CHANNELS, FEATURES, 1
         )
-        self.tags = nn.Linear(FEATURES, lesson.logits.shape[1])
-        self.labels = nn.Linear(FEATURES, lesson.logits.shape[1])
-        self.to_fine = nn.Linear(_FINE_CHANNELS, lesson.fine.shape[1])
-        self.to_coarse = nn.Linear(_COARSE_CHANNELS, lesson.coarse.shape[1])
-        self.to_features = nn.Linear(FEATURES, lesson.features.shape[1])
+        self.tags = nn.Linear(FEATURES, teacher_outputs.logits.shape[1])
+        self.labels = nn.Linear(FEATURES, teacher_outputs.logits.shape[1])
+        self.to_fine = nn.Linear(_FINE_CHANNELS, teacher_outputs.fine.shape[1])
+        self.to_coarse = nn.Linear(_COARSE_CHANNELS, teacher_outputs.coarse.shape[1])
+        self.to_features = nn.Linear(FEATURES, teacher_outputs.features.shape[1])
         self.to(memory_format=torch.channels_last)  # pyright: ignore[reportCallIssue]
 
-    def forward(self, windows: Tensor) -> tuple[Tensor, Lesson]:
+    def forward(self, windows: Tensor) -> tuple[Tensor, TeacherOutputs]:
         """Return the features of windows ``[N, columns, BANDS]``, and the prediction of the teacher's outputs."""
         x = (windows + 1.5) / 2
-        # The teacher pads after its input. Reversed, our cells lie on its cells.
+        # The teacher pads only at the end of each axis. Flipping the input aligns our feature maps with the teacher's.
         fine = self.fine(x[:, None, :, MIDDLE].flip(2, 3))
         coarse = self.coarse(fine)
         maps = fine, coarse, self.top(coarse), self.wide(x.mT[..., None])
         pooled = torch.cat([each.mean((2, 3), keepdim=True) for each in maps], 1)
         features = self.hidden(pooled).flatten(1)
-        return features, Lesson(
+        return features, TeacherOutputs(
             self.to_fine(fine.movedim(1, 3).flip(1, 2)).movedim(3, 1),
             self.to_coarse(coarse.movedim(1, 3).flip(1, 2)).movedim(3, 1),
             self.to_features(features),

@@ -36,10 +36,10 @@ SYNTHETIC_ORIGIN = "synthetic"
 """Origin of the sounds of ``soundini demo``, which users try first."""
 
 _ESC_IN_PIECES = "saraalemadi/DroneAudioDataset"
-"""Holds all of ESC-50 at 16 kHz. The last digit of a name counts the seconds of a clip."""
+"""A repository with all of ESC-50 at 16 kHz, cut into one-second files. The last digit of a name is the index of the second."""
 _SYNTHETIC_SEEDS = range(100, 106)
 _SECONDS = {"train": 15, "dev": 30, "test": 30}
-"""Length that is kept of a recording, by its split."""
+"""Maximum length that is kept of a recording, by its split."""
 _MIN_SECONDS = 0.2
 _SUFFIXES = (".wav", ".mp3", ".ogg", ".oga", ".flac", ".m4a", ".opus", ".au", ".aif", ".aiff")
 
@@ -55,7 +55,7 @@ class Repository:
         repository: ``owner/name`` on GitHub.
         split: ``train``, ``dev`` or ``test``.
         skip: regular expression for paths that are left out, or empty.
-        most: number of files that are taken from one folder, or empty for all.
+        most: maximum number of files per folder, or empty for all.
     """
 
     repository: str
@@ -113,7 +113,7 @@ def _recordings(source: Repository, clone: Path) -> Iterator[NamedWaveform]:
 
 
 def _list_files(source: Repository, clone: Path) -> dict[str, str]:
-    """Return the blob of each chosen path, sorted by path."""
+    """Return the git blob hash of each chosen path, sorted by path."""
     command = ["git", "-C", clone, "ls-tree", "-rz", source.commit]
     listed = subprocess.run(command, capture_output=True, check=False).stdout.decode(
         errors="replace"
@@ -131,7 +131,7 @@ def _list_files(source: Repository, clone: Path) -> dict[str, str]:
         if path.lower().endswith(_SUFFIXES) and not (source.skip and re.search(source.skip, path))
     }
     taken, chosen = Counter[PurePosixPath](), {}
-    for blob, path in sorted(paths.items()):  # by hash: a random choice, without doubles
+    for blob, path in sorted(paths.items()):  # by hash: a random choice, without duplicates
         taken[folder := PurePosixPath(path).parent] += 1
         if not source.most or taken[folder] <= int(source.most):
             chosen[path] = blob
@@ -188,7 +188,7 @@ def loud_windows(waveform: np.ndarray) -> np.ndarray:
 
 
 def _write_cache(recordings: Iterable[NamedWaveform], teacher: Teacher, path: Path) -> int:
-    """Cache the recordings that are neither silent nor very short, at a peak of 1, and return their number."""
+    """Cache the recordings that are neither silent nor very short, normalised to a peak of 1, and return their number."""
     names, samples, windows = [], [], []
     for name, waveform in recordings:
         if len(waveform) >= _MIN_SECONDS * RATE and 1e-4 < np.ptp(waveform) < np.inf:

@@ -1,6 +1,6 @@
-"""Join labelled recordings into sounds whose changes are known, to train and test how a soundtrack is divided into passages.
+"""Splice labelled recordings into sounds with known change points, to train and test the segmentation of soundtracks.
 
-A recording's *picture* is what an edit shows for it. Neighbouring parts of a splice never have the same one.
+Neighbouring parts of a splice never have the same *subject*, which is what an edit shows for a sound, such as fire.
 """
 
 from collections import Counter
@@ -15,9 +15,9 @@ from soundini_lab.field import normalised, rms
 from soundini_lab.sound_views import loudest
 
 FILLED = 0.05
-"""Least :func:`evenness` of a recording without long pauses."""
+"""Minimum :func:`evenness` of a recording without long pauses."""
 STEADY = 0.3
-"""Least :func:`evenness` of a steady recording."""
+"""Minimum :func:`evenness` of a steady recording."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -31,7 +31,7 @@ class Splice:
 
 
 def evenness(recording: Recording) -> float:
-    """Return the amplitude of the quiet fifth of a recording as a fraction of its loudest, or 0 if it is very short."""
+    """Return the 20th percentile of the quarter-second amplitudes divided by their maximum, or 0 for a very short recording."""
     quarters = int(4 * recording.seconds)
     if quarters < 7:
         return 0.0
@@ -42,21 +42,21 @@ def evenness(recording: Recording) -> float:
 def splices(
     recordings: Sequence[Recording], rounds: int, rng: np.random.Generator
 ) -> Iterator[Splice]:
-    """Yield five sounds a round, in which every picture is equally likely. No border is aligned with the classifier's windows."""
+    """Yield five splices per round, with all subjects equally likely. Borders are not aligned with the classifier's windows."""
     evennesses = {each: evenness(each) for each in recordings}
 
     def draw(*min_evennesses: float) -> list[Recording]:
-        """Draw recordings of different pictures, each with its least evenness."""
+        """Draw one recording for each minimum evenness, all with different subjects."""
         chosen: list[Recording] = []
-        for least in min_evennesses:
-            free = [
+        for min_evenness in min_evennesses:
+            candidates = [
                 x
                 for x in recordings
-                if evennesses[x] > least and not any(x.right @ y.right for y in chosen)
+                if evennesses[x] > min_evenness and not any(x.right @ y.right for y in chosen)
             ]
-            counts = Counter(each.right.tobytes() for each in free)
-            chances = 1 / np.array([counts[each.right.tobytes()] for each in free])
-            chosen.append(free[rng.choice(len(free), p=chances / chances.sum())])
+            counts = Counter(each.right.tobytes() for each in candidates)
+            chances = 1 / np.array([counts[each.right.tobytes()] for each in candidates])
+            chosen.append(candidates[rng.choice(len(candidates), p=chances / chances.sum())])
         return chosen
 
     def cut(test: str, pieces: Sequence[np.ndarray], parts: Sequence[Recording]) -> Splice:
@@ -97,10 +97,10 @@ def with_event(
 
 def _piece(recording: Recording, seconds: float, rng: np.random.Generator) -> np.ndarray:
     """Cut the loudest part of some length, at a common loudness give or take 3 dB. A shorter recording is looped."""
-    whole = once = recording.waveform()
-    while len(whole) < seconds * RATE:
-        whole = _crossfaded(whole, once[rng.integers(len(once) // 4) :], RATE // 5)
-    part = loudest(whole, seconds)
+    looped = once = recording.waveform()
+    while len(looped) < seconds * RATE:
+        looped = _crossfaded(looped, once[rng.integers(len(once) // 4) :], RATE // 5)
+    part = loudest(looped, seconds)
     return part / rms(part) * 10 ** rng.uniform(-0.15, 0.15)
 
 

@@ -29,19 +29,17 @@ _FIRST_TENSOR = 33
 _CLASSIFIER_TENSOR = 116
 """Indices of tensors in the file. Each layer has three: a kernel, a bias and an output."""
 _BATCH = 8
-"""Windows whose activations fit the processor's cache."""
+"""Windows per batch, few enough for the activations to fit the CPU's cache."""
 
 
-class Lesson(NamedTuple):
+class TeacherOutputs(NamedTuple):
     """The teacher's outputs for ``N`` windows of sound, or the student's prediction of them."""
 
-    fine: Tensor
-    """An early feature map, ``[N, C, 12, 8]``."""
-    coarse: Tensor
-    """A late one, ``[N, C, 6, 4]``."""
+    fine: Tensor  # an early feature map, [N, C, 12, 8]
+    coarse: Tensor  # a late feature map, [N, C, 6, 4]
     features: Tensor
     logits: Tensor
-    """Of the classes of the table."""
+    """One logit for each class in soundini's table of sounds."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -84,12 +82,12 @@ class Teacher:
         return cls(layers, (tensor(_CLASSIFIER_TENSOR)[rows], tensor(_CLASSIFIER_TENSOR + 1)[rows]))
 
     @torch.no_grad()
-    def __call__(self, windows: Tensor) -> Lesson:
+    def __call__(self, windows: Tensor) -> TeacherOutputs:
         """Run on inputs of the student's network, ``[N, columns, bands]``."""
         parts = map(self._run_batch, windows[:, None, :, MIDDLE].split(_BATCH))
-        return Lesson(*map(torch.cat, zip(*parts, strict=True)))
+        return TeacherOutputs(*map(torch.cat, zip(*parts, strict=True)))
 
-    def _run_batch(self, x: Tensor) -> Lesson:
+    def _run_batch(self, x: Tensor) -> TeacherOutputs:
         maps = {}
         for number, (kernel, bias) in enumerate(self.layers):
             groups = len(kernel) if number % 2 else 1
@@ -102,4 +100,6 @@ class Teacher:
                 maps[number] = x
         means = [each.mean((2, 3)) for each in maps.values()]
         logits = F.linear(means[-1], *self.classifier)
-        return Lesson(maps[_FINE_LAYER], maps[_COARSE_LAYER], torch.cat(means, 1).sqrt(), logits)
+        return TeacherOutputs(
+            maps[_FINE_LAYER], maps[_COARSE_LAYER], torch.cat(means, 1).sqrt(), logits
+        )

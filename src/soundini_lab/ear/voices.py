@@ -1,4 +1,4 @@
-"""Train the network that takes a voice out of a spectrogram, so that the sound beneath it (the *bed*) can be classified.
+"""Train the network that removes speech from a spectrogram, so that the background sound (the *bed*) can be classified.
 
 ``soundini.sound.hearing.voices`` runs its weights without torch, and ``bench/train_voices_and_course.py`` writes them. The
 *teacher*, YAMNet, decides which recordings hold speech.
@@ -20,7 +20,7 @@ from soundini.sound.hearing.table import read_table
 from soundini.sound.hearing.voices import DEEPEST, DILATIONS, voice_input
 from soundini_lab.ear.corpus import KIND_CLASS, Recording
 from soundini_lab.ear.mixtures import recorded
-from soundini_lab.ear.training import fast_arithmetic
+from soundini_lab.ear.training import bfloat16_autocast
 from soundini_lab.loop import lr_factor
 from soundini_lab.muon import Muon
 
@@ -30,15 +30,15 @@ _COLUMNS = 300
 _BATCH = 16
 _LEARNING_RATE = 0.003
 _VOICE_LOGIT = 0.0
-"""The teacher's logit of speech above which a recording is a voice."""
+"""Minimum of the teacher's speech logit for a recording to be used as a voice."""
 _NO_VOICE_LOGIT = -4.0
-"""The logit below which a recording holds no voice."""
+"""Maximum of the teacher's vocal logits for a recording to be treated as free of voices."""
 _MAX_PAUSE_LEVEL = 0.08
-"""Amplitude of the pauses of a clean voice, as a fraction of its mean."""
+"""Maximum amplitude in the pauses of a clean voice, as a fraction of its mean amplitude."""
 _SPEEDS = (0.85, 1.0, 1.0, 1.15, 1.35, 1.6)
 """Speeds at which voices are played. The fastest stand in for children and for people who are excited."""
 _VOCAL = ("Singing", "Screaming", "Laughter", "Crying, sobbing", "Baby cry, infant cry", "Groan")
-"""Sounds that need not be told from speech here, because the classifier does that."""
+"""Vocal sounds that this network need not distinguish from speech, because the classifier does that."""
 
 
 class VoiceNetwork(nn.Module):
@@ -53,7 +53,7 @@ class VoiceNetwork(nn.Module):
         )
 
     def forward(self, inputs: Tensor) -> Tensor:
-        """Map inputs ``[N, columns, 3 * BANDS]`` to the nepers by which a voice raises each cell."""
+        """Map inputs ``[N, columns, 3 * BANDS]`` to the log gain (nepers) that a voice adds to each time-frequency bin."""
         x = self.first(inputs[:, None].movedim(3, 1))
         for layer in self.layers:
             x = x + layer(x.relu())
@@ -74,7 +74,7 @@ def clean_voices(recordings: Sequence[Recording]) -> list[Recording]:
 
 
 class TalkExamples:
-    """Draws spectrograms of any sound, over most of which somebody talks."""
+    """A sampler of spectrograms of any sound, most of them mixed with speech."""
 
     def __init__(self, recordings: Sequence[Recording]) -> None:
         is_vocal = np.isin([*read_table()], ("Speech", *_VOCAL))
@@ -89,9 +89,9 @@ class TalkExamples:
         self._beds = [x for x in self._others if {*x.labels} & {*KIND_CLASS.values()}]
 
     def draw(self, rng: np.random.Generator) -> tuple[np.ndarray, np.ndarray]:
-        """Return an input of the network, and what it should answer."""
-        among = self._beds if rng.random() < 0.6 else self._others
-        bed = _cut(among[rng.integers(len(among))], 1.0, rng)
+        """Return an input of the network, and its target."""
+        candidates = self._beds if rng.random() < 0.6 else self._others
+        bed = _cut(candidates[rng.integers(len(candidates))], 1.0, rng)
         if rng.random() < 0.25:
             event = _cut(self._others[rng.integers(len(self._others))], 1.0, rng)
             bed = np.hypot(bed, _silence_part(event, rng) * 10 ** rng.uniform(-0.5, 0.7))
@@ -113,7 +113,7 @@ def _columns(recording: Recording, speed: float) -> np.ndarray:
 
 
 def _cut(recording: Recording, speed: float, rng: np.random.Generator) -> np.ndarray:
-    """Cut a part of a recording that repeats, and whose mean power is 1."""
+    """Cut a random excerpt of a recording's spectrogram, looped if needed. The recording is scaled to a mean power of 1."""
     columns = _columns(recording, speed).astype(np.float32)
     first = rng.integers(max(len(columns) - _COLUMNS, len(columns) // 3))
     part = columns.take(first + np.arange(_COLUMNS), 0, mode="wrap")
@@ -133,16 +133,16 @@ def train_voices(recordings: Sequence[Recording], steps: int = 6000, seed: int =
     optimizer = Muon(network, _LEARNING_RATE)
     for step in trange(steps, desc="voices", disable=None):
         drawn = zip(*(talks.draw(rng) for _ in range(_BATCH)), strict=True)
-        inputs, wanted = (torch.from_numpy(np.stack(each)) for each in drawn)
+        inputs, target = (torch.from_numpy(np.stack(each)) for each in drawn)
         optimizer.param_groups[0]["lr"] = _LEARNING_RATE * lr_factor(
             step, steps, warmup=40, decay=0.85
         )
         optimizer.zero_grad()
-        with fast_arithmetic():
-            found = network(inputs)
-        # Where a voice exceeds the largest correction that is applied, only too small an answer is wrong.
-        wanted = torch.where(wanted > DEEPEST, found.detach().clamp(min=DEEPEST), wanted)
-        loss = F.smooth_l1_loss(found, wanted, beta=0.3)
+        with bfloat16_autocast():
+            predicted = network(inputs)
+        # Where a voice exceeds the largest correction that is applied, only underestimates are penalised.
+        target = torch.where(target > DEEPEST, predicted.detach().clamp(min=DEEPEST), target)
+        loss = F.smooth_l1_loss(predicted, target, beta=0.3)
         loss.backward()
         nn.utils.clip_grad_norm_(network.parameters(), 1.0)
         optimizer.step()

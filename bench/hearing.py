@@ -35,7 +35,7 @@ from soundini.sound.hearing.table import SAMPLED, read_table
 from soundini.sound.track.hearing import SoundTrack, hear
 from soundini_lab.ear.copies import ESC_FOLD, TEXTURES, labelled
 from soundini_lab.ear.corpus import Recording
-from soundini_lab.ear.labels import same_picture
+from soundini_lab.ear.labels import same_subject
 from soundini_lab.ear.splices import STEADY, evenness, splices, with_event
 from soundini_lab.field import (
     as_by_phone,
@@ -93,7 +93,7 @@ def track_of(ear: Ear, waveform: np.ndarray) -> SoundTrack:
 
 def shown(track: SoundTrack) -> np.ndarray:
     """Return the picture that an edit shows at each moment, as the number of its first class."""
-    return same_picture().argmax(1)[track.chosen_classes.shares.argmax(1)]
+    return same_subject().argmax(1)[track.chosen_classes.shares.argmax(1)]
 
 
 def share(title: str, cases: Sequence[bool | np.bool_]) -> tuple[str, int, float]:

@@ -16,14 +16,14 @@ from tyro.conf import Positional
 from soundini.base.dnn import sigmoid
 from soundini.sound.hearing.borders import cues_of_change, evidence_of_change, may_change
 from soundini.sound.hearing.ear import embedded_ear
-from soundini.sound.hearing.passages import propose_passages, with_one_storm
+from soundini.sound.hearing.passages import merge_storm_kinds, propose_passages
 from soundini.sound.hearing.table import Kinds, read_table
 from soundini.sound.hearing.windows import STEP, Windows
 from soundini_lab.ear.copies import labelled
 from soundini_lab.ear.corpus import Recording
 from soundini_lab.ear.splices import splices
 
-KINDS = with_one_storm(Kinds.of(read_table()))
+KINDS = merge_storm_kinds(Kinds.of(read_table()))
 Example = tuple[dict[str, float], bool]
 
 

@@ -18,7 +18,7 @@ from soundini.models.joint.phrases import embed_phrases
 from soundini.sampling.pipeline.sound import hear_audio
 from soundini.sampling.pipeline.targets import embed_moments
 from soundini.sound.hearing.table import read_table
-from soundini_lab.ear.labels import same_picture
+from soundini_lab.ear.labels import same_subject
 from soundini_lab.field import RATE
 from soundini_lab.sound_views import loudest, read_waveform
 
@@ -44,7 +44,7 @@ def main(sounds: Positional[list[Path]]) -> None:
         [embed_phrases(pack.text_space, x.phrases) for x in read_table().values()]
     )
     to_phrases, to_others = (pack.looks.mutual_likeness(z, x).numpy() for x in (phrases, z))
-    agrees = same_picture()[classes, to_phrases.argmax(1)]
+    agrees = same_subject()[classes, to_phrases.argmax(1)]
     print(f"z is nearest to the picture that is heard: {agrees.sum()} of {len(z)}")
     for title, values in {
         "cosine with the phrases of its class": to_phrases[range(len(z)), classes],
@@ -52,7 +52,7 @@ def main(sounds: Positional[list[Path]]) -> None:
             np.triu(np.equal.outer(classes, classes), 1)
         ],
         "cosine of two recordings of different pictures": to_others[
-            ~same_picture()[classes][:, classes]
+            ~same_subject()[classes][:, classes]
         ],
         "step in a quarter of a second of one passage": steps,
     }.items():

@@ -17,7 +17,7 @@ import torch
 from safetensors.numpy import load_file, save
 
 from soundini import __version__
-from soundini.base.files import make_folder_of, write_whole
+from soundini.base.files import make_parent_folder, write_atomically
 from soundini.config.recipe import Recipe
 from soundini.method.step import SamplingStep
 from soundini.sampling.methods.dispatch import method_of
@@ -144,8 +144,10 @@ class Examiner:
         if stored := read_figures(path, made_by):
             return stored
         figures, arrays = self._examine(case, variant)
-        make_folder_of(frames_file := path.with_suffix(".safetensors"))
-        write_whole(frames_file, save({key: np.ascontiguousarray(x) for key, x in arrays.items()}))
+        make_parent_folder(frames_file := path.with_suffix(".safetensors"))
+        write_atomically(
+            frames_file, save({key: np.ascontiguousarray(x) for key, x in arrays.items()})
+        )
         return write_figures(path, made_by, figures | {"shown": frames_file.name})
 
     def _examine(self, case: Case, variant: Variant) -> tuple[Figures, dict[str, np.ndarray]]:

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import numpy as np
 
-from soundini.base.files import make_folder_of, write_whole
+from soundini.base.files import make_parent_folder, write_atomically
 from soundini.cli.files import write_png
 from soundini.errors import ConfigError
 from soundini_lab.claim_edits import AIDED, BASELINES, PLAIN, Results, stored_frames
@@ -34,14 +34,14 @@ def vote_table(results: Results, folder: Path) -> list[list[str]]:
             # The name depends on the settings, so that old votes are not applied to a changed image.
             file = f"{short_hash({'of': [each['shown'] for each in edits]})[:8]}-{case.kind}.png"
             image = np.vstack([_in_two_rows(stored_frames(folder, x)["edited"]) for x in edits])
-            make_folder_of(path := folder / "pairs" / file)
+            make_parent_folder(path := folder / "pairs" / file)
             write_png(path, image)
             key.append(",".join([file, *names]))
             if file in votes:
                 winners[[*names, "tie"][_CHOICES.index(votes[file])]] += 1
         wins, losses, ties = (winners[name] for name in (*contest, "tie"))
         rows.append([*contest, str(wins), str(losses), str(ties), f"{sign_test(wins, losses):.3f}"])
-    write_whole(folder / "pairs.csv", "\n".join(key) + "\n")
+    write_atomically(folder / "pairs.csv", "\n".join(key) + "\n")
     return rows
 
 

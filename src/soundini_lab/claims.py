@@ -15,7 +15,7 @@ import cv2
 import numpy as np
 from scipy import stats
 
-from soundini.base.files import write_whole
+from soundini.base.files import write_atomically
 from soundini.base.resize import fit_within
 from soundini_lab.claim_edits import AIDED, BASELINES, PLAIN, VARIANTS, Results, stored_frames
 from soundini_lab.claim_votes import vote_table
@@ -261,4 +261,4 @@ def write_claims(
         f"![{page.stem}]({page.stem}.png)",
     ]
     texts = (part if isinstance(part, str) else markdown_table(part) for part in parts)
-    write_whole(page, "\n\n".join(texts) + "\n")
+    write_atomically(page, "\n\n".join(texts) + "\n")

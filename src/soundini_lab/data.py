@@ -15,7 +15,7 @@ from typing import Literal
 
 from PIL import Image
 
-from soundini.base.files import is_system_file, write_whole
+from soundini.base.files import is_system_file, write_atomically
 from soundini.base.settings_files import check_quotes
 from soundini.errors import MediaError, SoundiniError, first_few
 from soundini.media.sound import load_sound
@@ -141,7 +141,7 @@ def index_folder(folder: Path) -> Iterator[tuple[Path, int]]:
         writer = csv.DictWriter(text, columns, restval="", lineterminator="\n")
         writer.writeheader()
         writer.writerows(old_rows.get(row["path"], {}) | row for row in rows)
-        write_whole(path, text.getvalue())
+        write_atomically(path, text.getvalue())
         yield path, len(rows)
 
 

@@ -10,7 +10,7 @@ from typing import Any
 import numpy as np
 from PIL import Image, ImageDraw
 
-from soundini.base.files import make_folder_of
+from soundini.base.files import make_parent_folder
 from soundini.cli.files import strip, write_png
 from soundini.errors import ConfigError
 
@@ -26,7 +26,7 @@ def write_sheet(path: Path, rows: Sequence[tuple[str, Sequence[np.ndarray]]]) ->
         ImageDraw.Draw(sheet).text((4, top + len(line) // 2), label, fill="black", anchor="lm")
         sheet.paste(Image.fromarray(line), (_LABEL_WIDTH, top))
         top += len(line)
-    make_folder_of(path)
+    make_parent_folder(path)
     write_png(path, np.asarray(sheet))
 
 

@@ -10,7 +10,7 @@ from typing import Any
 
 import torch
 
-from soundini.base.files import write_whole
+from soundini.base.files import write_atomically
 from soundini.base.settings_files import read_json
 
 Figures = dict[str, Any]
@@ -29,7 +29,7 @@ def read_figures(path: Path, made_by: Mapping[str, Any]) -> Figures | None:
 def write_figures(path: Path, made_by: Mapping[str, Any], figures: Figures) -> Figures:
     """Store figures together with ``made_by``, the cache key that describes all their inputs."""
     figures = {**figures, "made_by": made_by}
-    write_whole(path, json.dumps(figures, indent=1) + "\n")
+    write_atomically(path, json.dumps(figures, indent=1) + "\n")
     return figures
 
 

@@ -10,7 +10,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from soundini.base.files import write_whole
+from soundini.base.files import write_atomically
 from soundini.errors import ConfigError, MediaError
 from soundini.method.schedule import NoiseSchedule
 from soundini.models.arithmetic import pick_dtype
@@ -59,9 +59,9 @@ def make_prior(
     if workers.first:
         write_half(prior.unet.state_dict(), output / WEIGHTS_FILE)
         config = {"_class_name": SLIM_UNET, "widths": recipe.widths, "depths": recipe.depths}
-        write_whole(output / "config.json", json.dumps(config) + "\n")
+        write_atomically(output / "config.json", json.dumps(config) + "\n")
         if not (output / PACK_FILE).exists():
-            write_whole(output / PACK_FILE, "{}\n")
+            write_atomically(output / PACK_FILE, "{}\n")
     workers.leave()
 
 

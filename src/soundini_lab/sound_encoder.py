@@ -25,7 +25,7 @@ from soundini.events import PicturesSeen
 from soundini.media.photograph import open_footage
 from soundini.media.sound import load_sound, require_audible, resample
 from soundini.models.checkpoints.files import NOTE
-from soundini.models.compute import multiplies_bfloat16, pick_device
+from soundini.models.compute import has_native_bfloat16, pick_device
 from soundini.models.joint.paper import ClipTowers, SwinSoundEncoder
 from soundini.models.joint.spectrogram import PAPER_MEL, WINDOW_COLUMNS, decibel_image, mel_power
 from soundini.models.state_files import read_state, seeded
@@ -295,7 +295,7 @@ def make_encoder(
     del towers
     with seeded(recipe.seed):
         encoder = prepare(SwinSoundEncoder()).to(device)
-    dtype = torch.bfloat16 if multiplies_bfloat16(device) else None
+    dtype = torch.bfloat16 if has_native_bfloat16(device) else None
     yield from train_sound_encoder(encoder, targets, recipe, run, workers, dtype)
     if workers.first:
         note = {NOTE: "trained by soundini train sound-encoder"}

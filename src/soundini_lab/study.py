@@ -15,7 +15,7 @@ import numpy as np
 from pydantic import TypeAdapter, ValidationError
 
 from soundini import __version__
-from soundini.base.files import write_whole
+from soundini.base.files import write_atomically
 from soundini.base.settings_files import read_json
 from soundini.config.section import Section
 from soundini.editing.request.paths import sidecar_path
@@ -147,8 +147,8 @@ def write_study(edits: Edits, page: Path, seed: int = 0) -> int:
     text = render(
         "study.html", questions=QUESTIONS, pairs=[pairs[k][1] for k in order], name=next(iter(key))
     )
-    write_whole(key_path(page), json.dumps(key, indent=1) + "\n")
-    write_whole(page, text)
+    write_atomically(key_path(page), json.dumps(key, indent=1) + "\n")
+    write_atomically(page, text)
     return len(pairs)
 
 

@@ -16,7 +16,7 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from soundini.base.files import make_folder_of, write_whole
+from soundini.base.files import make_parent_folder, write_atomically
 from soundini.base.resize import fit_within
 from soundini.scene.masks.shapes import overlay
 from soundini_lab.metrics import I3D, bootstrap_interval, frechet_distance
@@ -178,7 +178,7 @@ def write_csv(path: Path, jobs: Sequence[BenchmarkJob]) -> None:
     writer = csv.writer(out)
     writer.writerow(jobs[0].row)
     writer.writerows(map(as_text, job.row.values()) for job in jobs)
-    write_whole(path, out.getvalue())
+    write_atomically(path, out.getvalue())
 
 
 def _finite_values(jobs: Sequence[BenchmarkJob], key: str) -> dict[str, list[float]]:
@@ -282,7 +282,7 @@ def write_report(
         pairs=sections,
         settings={name: json.dumps(recipe, indent=1) for name, recipe in recipes.items()},
     )
-    write_whole(path, text)
+    write_atomically(path, text)
 
 
 def write_page(
@@ -302,7 +302,7 @@ def write_page(
         parts.append(f"- **{variant}**: {' '.join(f'`{x}`' for x in settings) or 'as the preset'}")
     for title, legend, rows in distances:
         parts += [f"## {title}", legend, markdown_table(rows)]
-    make_folder_of(path.parent / _PAGE_IMAGES / path.name)
+    make_parent_folder(path.parent / _PAGE_IMAGES / path.name)
 
     def linked(name: str) -> Path:
         file = _PAGE_IMAGES / f"{path.stem}-{name}"
@@ -310,11 +310,11 @@ def write_page(
         return path.parent / file
 
     if sweep := _sweep_plot(suite, jobs):
-        write_whole(linked("sweep.svg"), sweep)
+        write_atomically(linked("sweep.svg"), sweep)
     for (clip, sound), group in groupby(jobs, key=lambda job: (job.clip.name, job.sound)):
         if not suite.shown or clip in suite.shown:
             _write_frames(linked(f"{clip}-{sound}.png"), list(group))
-    write_whole(path, "\n\n".join(parts) + "\n")
+    write_atomically(path, "\n\n".join(parts) + "\n")
 
 
 def _conditions(suite: Suite, jobs: Sequence[BenchmarkJob]) -> str:

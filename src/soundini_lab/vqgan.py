@@ -12,7 +12,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 from torch.func import functional_call
 
-from soundini.base.files import write_whole
+from soundini.base.files import write_atomically
 from soundini.cli.files import strip, write_png
 from soundini.models.arithmetic import pick_dtype
 from soundini.models.perceptual import ImageNetDistance
@@ -164,7 +164,7 @@ def make_vqgan(
     vqgan = new_vqgan(images, recipe) if start is None else load_vqgan(start)
     yield from train_vqgan(vqgan, images, recipe, run)
     write_half(vqgan.state_dict(), output / WEIGHTS_FILE)
-    write_whole(output / CONFIG_FILE, config_text(vqgan.config))
+    write_atomically(output / CONFIG_FILE, config_text(vqgan.config))
 
 
 def new_vqgan(images: LabelledImages, recipe: VqganRecipe) -> VQGAN:

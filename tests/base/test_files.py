@@ -14,8 +14,8 @@ from soundini.base.files import (
     files_in,
     partial_path,
     take_lock,
+    write_atomically,
     write_error,
-    write_whole,
 )
 from soundini.errors import ConfigError, MediaError, Message
 
@@ -85,12 +85,12 @@ def test_a_file_that_is_open_elsewhere_is_replaced_once_it_is_closed(tmp_path, m
         return plain(self, target)
 
     monkeypatch.setattr(Path, "replace", replace)
-    write_whole(path, b"new")
+    write_atomically(path, b"new")
     assert path.read_bytes() == b"new"
     refusals += [PermissionError(errno.EACCES, "Access is denied")] * 1000
     monkeypatch.setattr("soundini.base.files._RENAME_TIMEOUT_SECONDS", 0.1)
     with pytest.raises(MediaError, match="another program has it open; close it there"):
-        write_whole(path, b"newer")
+        write_atomically(path, b"newer")
     assert path.read_bytes() == b"new"
 
 

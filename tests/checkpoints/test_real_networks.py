@@ -166,7 +166,7 @@ def test_a_text_chooses_the_effect(imported, towers, tmp_path):
 
 
 def test_the_losses_alone_make_what_is_heard(towers, monkeypatch):
-    monkeypatch.setattr("soundini.editing.method.NO_MATERIALS", ())  # or a fire is drawn
+    monkeypatch.setattr("soundini.editing.method.UNTILEABLE_EFFECTS", ())  # or a fire is drawn
     editor = SoundEditor.from_pretrained("paper-cpu")
     sound = crackle(2.0)
     frames = (127.5 * (photograph(demo_clip(), int(START)) + 1)).byte().movedim(1, 3).numpy()

@@ -66,9 +66,9 @@ def test_sizes_agree_with_the_layouts():
                 # VQGANs come with what they were trained by: a discriminator, and LPIPS with its trunk
                 most = 3.5 if entry.name.startswith("vqgan") else 1.5
                 assert numbers * width < source.bytes < most * numbers * width
-                assert entry.least_bytes(source) == source.bytes
+                assert entry.min_bytes(source) == source.bytes
             else:
-                assert entry.least_bytes(source) < 4 * numbers
+                assert entry.min_bytes(source) < 4 * numbers
         assert entry.expected_bytes >= 2 * numbers
 
 

@@ -159,7 +159,7 @@ def test_printed_and_estimated_times_include_following(run, ball, out, monkeypat
     asked += "--method", "drawn"
     assert "seconds     60.0" in run(*asked)[1]
     monkeypatch.setattr("soundini.editing.cost.slowness", lambda: 1.0)
-    monkeypatch.setattr("soundini.editing.cost._ROUGH_SECONDS", 5 * thread_count())
+    monkeypatch.setattr("soundini.editing.cost._FALLBACK_SECONDS", 5 * thread_count())
     for more, frames in ((["--exact"], 6), ([], 3)):  # an excerpt, and the usual pace for all
         store.clear()
         followed.clear()

@@ -8,7 +8,7 @@ import pytest
 import media_factory as make
 from soundini import ModelError, SoundEditor
 from soundini.base import store
-from soundini.base.installed import fitting_library
+from soundini.base.installed import transformers_version_errors
 from soundini.main import main
 from soundini.media.video_info import read_info
 from soundini.scene.footage import footage_reader
@@ -59,5 +59,8 @@ def test_the_server_follows_a_thing_again_after_its_mattes_are_cleared(video):
 
 
 def test_a_changed_library_gets_one_line():
-    with pytest.raises(ModelError, match="transformers does not fit"), fitting_library():
+    with (
+        pytest.raises(ModelError, match="transformers does not fit"),
+        transformers_version_errors(),
+    ):
         raise TypeError("forward() takes 2 positional arguments")

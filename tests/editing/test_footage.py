@@ -22,7 +22,7 @@ from soundini.rendering.compositing.compositor import composited
 from soundini.rendering.compositing.stream import Frame
 from soundini.rendering.drawing.draw import Drawing
 from soundini.rendering.drawing.settings import effect_settings
-from soundini.scene.footage import seen_along
+from soundini.scene.footage import attach_mattes
 from soundini.scene.postproduction import WHOLE, monochrome_tones, within
 from thinning import extra
 
@@ -49,7 +49,9 @@ def spots(monkeypatch):
 
 
 def seen_frames(pictures, cues):
-    for seen in seen_along(footage(1).mattes, pictures, cues.slates([True] * len(pictures))):
+    for seen in attach_mattes(
+        footage(1).mattes, pictures, cues.frame_infos([True] * len(pictures))
+    ):
         yield Frame(seen.picture, np.ones(seen.picture.shape[:2], np.float32), seen.picture, seen)
 
 

@@ -9,7 +9,7 @@ import torch
 
 from soundini.errors import MediaError
 from soundini.main import main
-from soundini.scene.parser import CERTAINTY, SceneParser, load_parser
+from soundini.scene.parser import LOGIT_SCALE, SceneParser, load_parser
 from soundini.scene.parts import PARTS
 from soundini_lab.scenes import (
     NO_FIGURE,
@@ -114,5 +114,5 @@ def test_the_parser_computes_what_the_trained_network_does():
     for size in ((384, 224), (64, 1280), (1280, 64), (288, 288)):
         picture = cv2.resize(rng.integers(0, 256, (9, 9, 3), np.uint8), size)
         logits = network(torch.from_numpy(picture).permute(2, 0, 1)[None] / 127.5 - 1)
-        expected = (CERTAINTY * logits).softmax(1)
+        expected = (LOGIT_SCALE * logits).softmax(1)
         np.testing.assert_allclose(load_parser().parse_resized(picture), expected[0], atol=1e-4)

@@ -16,7 +16,7 @@ from soundini.errors import MaskError
 from soundini.main import main
 from soundini.media.video import Video
 from soundini.scene import mattes
-from soundini.scene.footage import Seen, seen_along
+from soundini.scene.footage import Seen, attach_mattes
 from soundini.scene.outlines import FittedOutlines
 from soundini.scene.parts import PARTS
 from soundini.scene.stage import Stage
@@ -97,7 +97,7 @@ def test_outlines_are_steadier_than_those_of_single_frames():
     frames = (
         np.linspace((120, 140, 160), (110, 130, 110), SIZE[0]).astype(np.uint8)[:, None] + grain
     )
-    along = seen_along(mattes.ParsedMattes(Parser(parts)), frames)
+    along = attach_mattes(mattes.ParsedMattes(Parser(parts)), frames)
     steady = [seen.mattes.outlines(("sky",)) for seen in along]
     single = [FittedOutlines(parts, frame)(("sky",)) for frame in frames]
     assert np.abs(np.diff(steady, axis=0)).mean() < 0.75 * np.abs(np.diff(single, axis=0)).mean()

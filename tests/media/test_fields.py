@@ -10,7 +10,7 @@ import pytest
 import media_factory as make
 from soundini.media.pyav import Filters
 from soundini.media.video import Video
-from soundini.media.video_info import Orientation, kept_format, written_fields
+from soundini.media.video_info import Orientation, kept_pixel_format, written_fields
 from soundini.media.writer import VideoWriter
 
 
@@ -36,7 +36,7 @@ def write_fields(path, order, size=(64, 96), pixel_format="yuv420p", codec="libx
 
 def edited(path, target):
     info = Video(path).info
-    pixels = kept_format(info, "source")
+    pixels = kept_pixel_format(info, "source")
     fields = written_fields(info, pixels)
     with (
         Video(path, planes=pixels) as reader,

@@ -11,7 +11,7 @@ import pytest
 import media_factory as make
 from soundini.media.color import ColorConverter, ColorTags, planes_of
 from soundini.media.video import Video
-from soundini.media.video_info import kept_format
+from soundini.media.video_info import kept_pixel_format
 from soundini.media.writer import VideoWriter
 from thinning import crossed
 
@@ -28,7 +28,7 @@ def noise(count=3):
 def edited(path, target, pixels=None, change=40):
     """Write a video again with a brighter disc."""
     with Video(path) as probe:
-        pixels = pixels or kept_format(probe.info, "source")
+        pixels = pixels or kept_pixel_format(probe.info, "source")
     with (
         Video(path, planes=pixels) as reader,
         VideoWriter(target, reader.info, crf=0, pixel_format=pixels) as writer,
@@ -126,7 +126,7 @@ def test_the_nearest_format_is_written(tmp_path, pixel_format, codec, size, rota
         pixel_format=pixel_format,
         rotation=rotation,
     )
-    assert kept_format(Video(path).info, "source") == written
+    assert kept_pixel_format(Video(path).info, "source") == written
     edited(path, tmp_path / "b.mp4")
     if written == pixel_format.replace("yuvj", "yuv"):  # its samples are kept
         for one, other in zip(planes(path), planes(tmp_path / "b.mp4"), strict=True):
@@ -149,7 +149,7 @@ def test_the_nearest_format_is_written(tmp_path, pixel_format, codec, size, rota
 )
 def test_packed_formats_keep_their_colours(tmp_path, packed, written):
     info = Video(make.write_video(tmp_path / "a.mp4", 2)).info
-    assert kept_format(replace(info, pixel_format=packed), "source") == written
+    assert kept_pixel_format(replace(info, pixel_format=packed), "source") == written
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ from soundini import SoundEditor
 from soundini.cli import doctor
 from soundini.errors import ConfigError
 from soundini.models.arithmetic import check_sampling, pick_dtype
-from soundini.models.compute import cuda_fault, multiplies_bfloat16, pick_device
+from soundini.models.compute import cuda_fault, has_native_bfloat16, pick_device
 
 CPU = torch.device("cpu")
 
@@ -64,7 +64,7 @@ def test_which_gpus_multiply_bfloat16(
     monkeypatch.setattr(torch.cuda, "is_available", lambda: True)
     monkeypatch.setattr(torch.cuda, "current_device", lambda: 0)
     monkeypatch.setattr(torch.cuda, "get_device_properties", lambda _: facts)
-    assert multiplies_bfloat16(torch.device("cuda")) is expected
+    assert has_native_bfloat16(torch.device("cuda")) is expected
 
 
 def test_a_dtype_that_is_named_is_taken() -> None:

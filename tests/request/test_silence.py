@@ -15,7 +15,7 @@ from soundini.sound.hearing.triggers import find_trigger
 from soundini.sound.track.hearing import hear
 from soundini.sound.track.onsets import strength_and_onsets
 from soundini.sound.track.passages import passages
-from soundini.sound.track.stems import with_own_ranges
+from soundini.sound.track.stems import normalise_passages
 
 THUNDER = SYNTHETIC["thunderstorm"](3.0, hits=[0.0])
 RATE = THUNDER.sample_rate
@@ -64,7 +64,7 @@ def test_an_ambience_is_skipped_if_the_video_would_end_before_anything_shows(bef
 def test_faint_crickets_before_thunder_show_a_night_and_hiss_shows_nothing(before_thunder):
     def heard(name):
         sound = load_sound(before_thunder(faint(name)))
-        return with_own_ranges(hear(sound, embedded_ear(), SoundConfig()))
+        return normalise_passages(hear(sound, embedded_ear(), SoundConfig()))
 
     night, storm = passages(heard("night"))
     assert (night.effect, storm.effect) == ("night", "thunderstorm")

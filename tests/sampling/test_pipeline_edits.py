@@ -60,7 +60,7 @@ from soundini.media.synthetic.sounds import surf
 from soundini.method.flow import FlowPairs
 from soundini.method.losses import RangeGuidance
 from soundini.method.step import SamplingStep
-from soundini.models.joint.image_tower import RoundedTower
+from soundini.models.joint.image_tower import Bfloat16Tower
 from soundini.rendering.compositing.billboards import Billboards
 from soundini.rendering.compositing.sprites import _with_riders
 from soundini.rendering.placement.staging import Staging
@@ -872,8 +872,8 @@ def test_a_frame_is_handed_on_before_the_rest_of_its_window_is_composited(
 
 @pytest.mark.parametrize("dtype", [extra("float32"), "bfloat16"])
 def test_clip_guides_in_the_arithmetic_of_the_prior(prepare, monkeypatch, dtype):
-    used, embed = [], RoundedTower.embed_images
-    monkeypatch.setattr(RoundedTower, "embed_images", lambda *x: used.append(1) or embed(*x))
+    used, embed = [], Bfloat16Tower.embed_images
+    monkeypatch.setattr(Bfloat16Tower, "embed_images", lambda *x: used.append(1) or embed(*x))
     models = load_pack("paper-small", dtype=None if dtype == "float32" else torch.bfloat16)
     assert change_of(prepare([STILL], models=models, compute__dtype=dtype)).any()
     assert bool(used) == (dtype == "bfloat16")

@@ -27,7 +27,7 @@ from soundini.events import FrameDone, StepDone
 from soundini.main import main
 from soundini.method import total_loss
 from soundini.models import stored
-from soundini.models.joint.image_tower import RoundedTower
+from soundini.models.joint.image_tower import Bfloat16Tower
 from soundini.models.joint.paper import ClipSpace, ClipTowers
 from soundini.sampling.windows.store import FinishedWindow
 from soundini.sampling.windows.stored_sample import StoredSample
@@ -246,7 +246,7 @@ def test_a_repair_by_the_command_runs_no_clip(tmp_path, disc, monkeypatch, capsy
     for owner, name in (
         (ClipTowers, "_embed_text"),
         (ClipSpace, "embed_images"),
-        (RoundedTower, "embed_images"),
+        (Bfloat16Tower, "embed_images"),
     ):
         monkeypatch.setattr(owner, name, Mock(side_effect=AssertionError))
     assert main([*words.split(), "repair.mp4", "--keep", disc]) == 0

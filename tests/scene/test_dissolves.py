@@ -53,12 +53,12 @@ def test_other_gradual_changes_are_no_dissolves(changed):
 
 def test_figures_are_looked_for_in_the_nearest_frames_that_are_not_mixed():
     frames = film((1 - x) * scene(1) + x * scene(2) for x in ramp(6))
-    slates = [
+    frame_infos = [
         FrameInfo(shot.first + frame, index, is_hidden=is_hidden)
         for index, shot in enumerate(path_of(frames).shots)
         for frame, is_hidden in enumerate(shot.is_hidden)
     ]
-    looked_at = list(_clear_frames(zip(slates, frames, strict=True)))
+    looked_at = list(_clear_frames(zip(frame_infos, frames, strict=True)))
     assert np.array_equal(looked_at, [frames[0]] * 13 + [frames[-1]] * 13)
 
 

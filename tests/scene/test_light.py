@@ -6,7 +6,7 @@ import pytest
 
 from lawn import PERSON, parse_by_colour, view
 from soundini.scene.exposure import brighten
-from soundini.scene.footage import FrameInfo, seen_along
+from soundini.scene.footage import FrameInfo, attach_mattes
 from soundini.scene.mattes import READ_AHEAD, matte_source
 from soundini.scene.parser import SceneParser
 from soundini.scene.parts import PARTS
@@ -36,8 +36,8 @@ def faded(shown, veil):
     ids=["from black", "from white", "out", "already fading"],
 )
 def test_a_fade_leaves_no_hole_in_the_ground(shown, veil):
-    slates = [FrameInfo(n, stage=Stage(shown=each, veil=veil)) for n, each in enumerate(shown)]
-    along = seen_along(matte_source(), [faded(each, veil) for each in shown], slates)
+    frame_infos = [FrameInfo(n, stage=Stage(shown=each, veil=veil)) for n, each in enumerate(shown)]
+    along = attach_mattes(matte_source(), [faded(each, veil) for each in shown], frame_infos)
     for each, seen in zip(shown, along, strict=True):
         assert seen.stage.shown == each
         if each:
@@ -53,16 +53,16 @@ def test_a_moving_scene_fades_from_white_but_a_tilt_from_the_sky_does_not():
 
 
 def test_a_long_fade_is_not_held_in_memory():
-    slates = (FrameInfo(n, stage=Stage(shown=0.1 + n / 200)) for n in range(100))
-    next(seen_along(matte_source(), [0 * view()] * 100, slates))
-    assert next(slates).number <= 2 * READ_AHEAD
+    frame_infos = (FrameInfo(n, stage=Stage(shown=0.1 + n / 200)) for n in range(100))
+    next(attach_mattes(matte_source(), [0 * view()] * 100, frame_infos))
+    assert next(frame_infos).number <= 2 * READ_AHEAD
 
 
 @pytest.mark.parametrize("gains", [(1, 0.7, 1, 0.7, 1, 0.7), (1, 1, 1, 0.7, 0.7, 0.7)])
 def test_mattes_are_carried_through_a_change_of_exposure(gains):
     frames = [np.uint8(gain * view()) for gain in gains]
     frames[3][PATCH] = np.uint8(0.7 * cv2.cvtColor(view()[PATCH], cv2.COLOR_RGB2GRAY))[..., None]
-    for seen in seen_along(matte_source(), frames):
+    for seen in attach_mattes(matte_source(), frames):
         assert seen.layers().ground[PATCH].min() > 0.65
 
 

@@ -25,7 +25,7 @@ from soundini.editing.jobs.job import Job, delete_job
 from soundini.editing.jobs.record import read_record
 from soundini.editing.models import weight_hashes
 from soundini.editing.request.edit import EditRequest
-from soundini.editing.request.encoder import with_open_encoder
+from soundini.editing.request.encoder import with_auto_encoder
 from soundini.editing.request.record import Record
 from soundini.editing.request.starting import changes_of
 from soundini.events import FrameDone, StepDone
@@ -217,7 +217,7 @@ def test_a_job_of_the_pipeline_keeps_its_windows_and_goes_on_from_their_seam(ope
         asked, edit = job.record.request, finish(job.preparing())
     if as_row:  # which asks with today's preset
         edit.close()
-        changes = changes_of(with_open_encoder(asked.recipe), asked.models)
+        changes = changes_of(with_auto_encoder(asked.recipe), asked.models)
         del changes["compute.chunk"]
         request = asked.with_recipes([with_values(load_preset("pipeline"), changes)])
         assert request.recipe.window.rate != asked.recipe.window.rate  # by its stride

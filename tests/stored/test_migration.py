@@ -22,7 +22,7 @@ from soundini.editing.request.starting import carried_over, changes_of
 from soundini.editing.request.unread import refuse_unread
 from soundini.editing.warnings import overruled
 from soundini.main import parse
-from soundini.models.advice import FOR_LATENTS
+from soundini.models.advice import LATENT_SETTINGS
 from soundini.models.config import read_config
 from soundini.web.form import EditForm, recipe_of
 from soundini.web.limits import OWN_MACHINE
@@ -240,7 +240,7 @@ def test_a_latent_prior_gets_todays_guidance_although_its_folder_is_missing():
     described = {"sampling.method": "ddim", "sampling.eta": 1, "sampling.steps": 3}
     described |= {"sampling.start": 0.75, "region.size": 512}
     assert (request.prior, dropped) == ("priors/turbo", ())
-    assert differing(request.recipe, load_preset("pipeline")) == FOR_LATENTS | described
+    assert differing(request.recipe, load_preset("pipeline")) == LATENT_SETTINGS | described
 
 
 def test_a_baseline_leaves_the_pack_of_materials():

@@ -60,7 +60,7 @@ def fetches(monkeypatch, home):
     def pretend(plan):
         asked.append([need.entry.name for need in plan.needs])
         while not goes_on.wait(0.005):
-            yield fetching.Arrived("clip", 1, 2)
+            yield fetching.DownloadProgress("clip", 1, 2)
         paper_factory.import_tiny_clip(home)
 
     monkeypatch.setattr(fetching, "fetching", pretend)

@@ -20,7 +20,7 @@ from soundini.web.estimates import LOADING_SECONDS, Estimator
 from soundini.web.examples import example_names
 from soundini.web.form import EditForm
 from soundini.web.overlays import OverlayState
-from soundini.web.stored_samples import list_samples
+from soundini.web.stored_samples import write_sample_list
 from soundini.web.views import OverlayProgress
 from thinning import extra
 
@@ -116,7 +116,7 @@ def test_the_samples_of_a_take_are_found_after_a_restart(service_in, short_form,
     service, sample = service_in(), tmp_path / "sample.safetensors"
     job = wait(service, ME, service.submit(ME, short_form(service)))
     sample.touch()
-    list_samples(service.queue.find(ME, job.id).folder, [sample])
+    write_sample_list(service.queue.find(ME, job.id).folder, [sample])
     service.close()
     service = service_in()
 

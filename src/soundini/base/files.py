@@ -215,10 +215,10 @@ def write_durably(path: Path, data: bytes) -> None:
 
     Only one process may write it at a time. The hidden name is always the same, so killed processes leave at most one file.
     """
-    write_whole(path, data, "new")
+    write_atomically(path, data, "new")
 
 
-def write_whole(path: Path, data: bytes | str, token: str = "") -> None:
+def write_atomically(path: Path, data: bytes | str, token: str = "") -> None:
     """Write bytes, or text as UTF-8, atomically. For ``token``, see :class:`PartialFile`."""
     with PartialFile(path, token) as file:
         with writing(path):
@@ -226,7 +226,7 @@ def write_whole(path: Path, data: bytes | str, token: str = "") -> None:
         file.commit()
 
 
-def make_folder_of(path: Path) -> None:
+def make_parent_folder(path: Path) -> None:
     with writing(path):
         path.parent.mkdir(parents=True, exist_ok=True)
 

@@ -21,7 +21,7 @@ def can_run_network() -> bool:
 
 
 @contextmanager
-def fitting_library(*other_errors: type[Exception]) -> Iterator[None]:
+def transformers_version_errors(*other_errors: type[Exception]) -> Iterator[None]:
     """Turn the errors that an incompatible version of transformers causes into advice on which version to install."""
     try:
         yield

@@ -96,7 +96,7 @@ def _call_glibc(name: str, *arguments: int) -> None:
 
 
 @contextmanager
-def no_collection() -> Iterator[None]:
+def paused_gc() -> Iterator[None]:
     """Pause the garbage collector. During imports it finds nothing to collect, but takes a tenth of their time."""
     was_enabled = gc.isenabled()
     gc.disable()

@@ -8,7 +8,7 @@ def runs(flags: np.ndarray) -> list[list[int]]:
     return np.flatnonzero(np.diff(flags, prepend=False, append=False)).reshape(-1, 2).tolist()
 
 
-def donors(is_kept: np.ndarray) -> np.ndarray:
+def gap_fill_indices(is_kept: np.ndarray) -> np.ndarray:
     """Return indices that fill the gaps in a sequence: a kept item maps to itself, and a dropped item to a kept one.
 
     Each run of dropped items is filled with the kept items just before it. A run at the start uses the kept items after it.

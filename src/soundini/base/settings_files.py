@@ -24,7 +24,7 @@ from soundini.errors import Message
 
 _LOG = logging.getLogger("soundini")
 
-MAX_JSON = 16 * 2**20
+MAX_JSON_BYTES = 16 * 2**20
 """Maximum size of a JSON file in bytes. This is enough for the record of an edit with 100,000 mask images."""
 _MAX_YAML_BYTES = 2**20
 """Lower than the limit for JSON, because YAML files are written by hand and their parser is slow."""
@@ -50,7 +50,7 @@ _NO = {
 """A spreadsheet writes true and false in the language of its user."""
 
 
-def read_text(path: Path, max_bytes: int = MAX_JSON) -> str:
+def read_text(path: Path, max_bytes: int = MAX_JSON_BYTES) -> str:
     r"""Read a file in UTF-8, or in UTF-16 or UTF-32 with a byte-order mark. Line endings are normalised to ``\n``."""
     status = path.stat()
     if not stat.S_ISREG(status.st_mode):  # reading a pipe or a device might never end

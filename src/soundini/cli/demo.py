@@ -8,7 +8,7 @@ from typing import Annotated
 
 from tyro.conf import FlagCreatePairsOff, arg
 
-from soundini.base.files import make_folder_of, write_whole
+from soundini.base.files import make_parent_folder, write_atomically
 from soundini.cli.fetching import fetch
 from soundini.cli.files import check_picture, spread_indices, strip, write_png
 from soundini.cli.messages import print_warning, shown
@@ -67,7 +67,7 @@ class Demo:
         is_sample = self.video is None
         video = self.video or demo_clip()
         output_video = self.output / "demo.mp4"
-        make_folder_of(output_video)
+        make_parent_folder(output_video)
         if is_sample:
             print(f"video: frames {START} to {int(END) - 1} of {FILE}, from the package {PACKAGE}")
         image = check_picture(self.output / "before-after.png", force=self.force)
@@ -172,7 +172,7 @@ def write_examples(folder: Path) -> list[str]:
             still.save(data, "JPEG", quality=95)
         else:
             data.write(demo_clip().read_bytes())
-        write_whole(path, data.getvalue())
+        write_atomically(path, data.getvalue())
     return missing
 
 

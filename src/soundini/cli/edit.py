@@ -9,7 +9,7 @@ from typing import Annotated, Literal
 from tyro.conf import FlagCreatePairsOff, Positional, arg
 
 from soundini.base.files import file_hash
-from soundini.base.memory import no_collection
+from soundini.base.memory import paused_gc
 from soundini.base.settings_files import read_json
 from soundini.cli.files import check_picture, strip, write_png
 from soundini.cli.messages import print_line, print_warning
@@ -50,7 +50,7 @@ class Edit(EditOptions):
 
     def run(self) -> int:
         request = self.request(self.output, self.layer)
-        with no_collection():
+        with paused_gc():
             from soundini.cli import dry_run, job
 
         if self.dry_run:

@@ -9,7 +9,7 @@ from typing import Annotated
 
 from tyro.conf import FlagCreatePairsOff
 
-from soundini.base.files import make_folder_of
+from soundini.base.files import make_parent_folder
 from soundini.cli.messages import shown
 from soundini.cli.options import option
 from soundini.models.ready import ready_materials
@@ -69,7 +69,7 @@ def _write_sounds(folder: Path) -> int:
 
     for name, make in SYNTHETIC.items():
         path = folder / file_name(name)
-        make_folder_of(path)
+        make_parent_folder(path)
         if not path.exists():
             write_wav(path, make(_SOUND_SECONDS))
         print(path)

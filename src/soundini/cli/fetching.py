@@ -198,7 +198,7 @@ def _show_downloads(fetched: Generator[FetchEvent, None, object]) -> None:
     from rich import progress as rich
     from rich.console import Console
 
-    from soundini.models.downloading import AddressFailed, Arrived
+    from soundini.models.downloading import AddressFailed, DownloadProgress
 
     columns = rich.BarColumn(), rich.DownloadColumn(), rich.TransferSpeedColumn()
     with rich.Progress(
@@ -210,7 +210,7 @@ def _show_downloads(fetched: Generator[FetchEvent, None, object]) -> None:
     ) as progress:
         bars: dict[str, rich.TaskID] = {}
         for event in fetched:
-            if isinstance(event, Arrived):
+            if isinstance(event, DownloadProgress):
                 if event.file not in bars:
                     bars[event.file] = progress.add_task(event.file)
                 progress.update(bars[event.file], completed=event.have, total=event.total)

@@ -8,9 +8,9 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from soundini.base.files import check_target, check_writable, write_whole
+from soundini.base.files import check_target, check_writable, write_atomically
 from soundini.config.parsing import CURVE_SUFFIXES
-from soundini.editing.request.own_files import keep_other_files
+from soundini.editing.request.own_files import refuse_foreign_files
 from soundini.errors import ConfigError, MediaError
 
 if TYPE_CHECKING:
@@ -29,7 +29,7 @@ def check_picture(path: Path, inputs: Iterable[Path] = (), *, force: bool = Fals
         )
     check_target(path, inputs)
     if not force:
-        keep_other_files([path])
+        refuse_foreign_files([path])
     check_writable(path)
     return path
 
@@ -44,7 +44,7 @@ def write_png(path: Path, rgb: np.ndarray) -> None:
     png = io.BytesIO()
     # On footage, this compression is as quick as the lowest level, and a fifth smaller.
     Image.fromarray(rgb).save(png, format="PNG", pnginfo=about, compress_type=zlib.Z_RLE)
-    write_whole(path, png.getvalue())
+    write_atomically(path, png.getvalue())
 
 
 def strip(rows: Sequence[Sequence[np.ndarray]]) -> np.ndarray:
@@ -100,7 +100,7 @@ def write_curve(
         writer.writeheader()
         writer.writerows(rows)
         text = table.getvalue()
-    write_whole(path, text)
+    write_atomically(path, text)
 
 
 def check_curve(path: Path, inputs: Sequence[Path], *, force: bool = False) -> None:
@@ -109,4 +109,4 @@ def check_curve(path: Path, inputs: Sequence[Path], *, force: bool = False) -> N
         raise ConfigError("{file}: a curve is a .csv or a .json; choose such a name", file=path)
     check_target(path, inputs)
     if not force:
-        keep_other_files([path])
+        refuse_foreign_files([path])

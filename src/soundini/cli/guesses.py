@@ -19,7 +19,7 @@ from soundini.sound.track.guesses import Guess, guesses_of
 from soundini.sound.track.hearing import SoundTrack, hear, listen
 from soundini.sound.track.opening import quiet_opening
 from soundini.sound.track.passages import Passage, format_shares, passages, sound_doubts
-from soundini.sound.track.stems import with_own_ranges
+from soundini.sound.track.stems import normalise_passages
 
 
 def confirm_guesses(request: EditRequest) -> tuple[EditRequest, list[Message], Reading | None]:
@@ -45,7 +45,7 @@ def confirm_guesses(request: EditRequest) -> tuple[EditRequest, list[Message], R
         listener = load_listener(EMBEDDED, request.listener)
         track = listen(sound, listener)
         loaded[number] = replace(loaded[number], track=track)
-        track = with_own_ranges(track) if recipe.samples_frames else track
+        track = normalise_passages(track) if recipe.samples_frames else track
         if sound.sound and not track.strength.any():  # silent part: classify the whole sound
             track = hear(sound.sound, listener, recipe.sound)
         print_line("heard", f"{name}{format_shares(track.summary)}")

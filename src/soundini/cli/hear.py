@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Annotated
 
 from tyro.conf import FlagCreatePairsOff, Positional, arg
 
-from soundini.base.files import write_whole
+from soundini.base.files import write_atomically
 from soundini.cli.failures import Failures
 from soundini.cli.fetching import offer_models
 from soundini.cli.files import check_picture
@@ -186,4 +186,4 @@ def _write_plot(path: Path, sounds: Sequence[tuple[str, SoundTrack]]) -> None:
         shares.legend(loc="upper left", fontsize="x-small", bbox_to_anchor=(1.0, 1.3))
     png = io.BytesIO()
     figure.savefig(png, format="png", dpi=110, metadata={"Software": "soundini"})
-    write_whole(path, png.getvalue())
+    write_atomically(path, png.getvalue())

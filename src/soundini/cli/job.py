@@ -22,16 +22,16 @@ from soundini.cli.progress import (
 )
 from soundini.cli.sounds import print_passages, print_sounds
 from soundini.cli.ways import is_slow, print_mattes, print_wait, print_way
-from soundini.editing.cost import rough_seconds
+from soundini.editing.cost import quick_estimate_seconds
 from soundini.editing.edit import FileEdit
 from soundini.editing.files import preparing_edit, run_edit
 from soundini.editing.inputs import Reading
 from soundini.editing.jobs.job import Job, find_job
-from soundini.editing.masks.requested import can_sketch
+from soundini.editing.masks.requested import rough_masks_suffice
 from soundini.editing.overview import Overview
 from soundini.editing.request.edit import EditRequest
-from soundini.editing.request.own_files import keep_other_files
-from soundini.editing.request.part import keep_earlier_layer
+from soundini.editing.request.own_files import refuse_foreign_files
+from soundini.editing.request.part import check_layer_folder
 from soundini.editing.request.paths import sidecar_path
 from soundini.editing.sounds import LoadedSound
 from soundini.editing.source import open_source
@@ -92,14 +92,14 @@ def do_edit(
     preview = PreviewFile(preview_file, request.inputs, force=force)
     curves = _check_curves(curve, request, force=force) if curve else []
     if not force:
-        keep_other_files(request.written, request.inputs)
+        refuse_foreign_files(request.written, request.inputs)
     loaded: list[LoadedSound] = []
     request = announce(request, loaded)
     _limit_heap(request)
     request, printed_warnings, heard = confirm_guesses(request)
     heard = Reading(sounds=loaded) if loaded else heard
     if not force:
-        keep_earlier_layer(request, open_source)
+        check_layer_folder(request, open_source)
     if is_slow(request):
         print_wait([Overview.guess_seconds(request, heard.sounds if heard else ())])
     with closing(prepare(request, _print_rough_plan(request, heard), heard=heard)) as edit:
@@ -125,7 +125,7 @@ def resume(
         request = job.record.request
         preview = PreviewFile(preview_file, request.inputs, force=force)
         if output is not None and not force:
-            keep_other_files([output, sidecar_path(output)], request.inputs)
+            refuse_foreign_files([output, sidecar_path(output)], request.inputs)
         if job.record.state == "done" and request.output.exists():
             print(f"{job.name} is done; its output is {request.output}")
             return
@@ -135,7 +135,7 @@ def resume(
             edit = finish(job.preparing(output, moved_to=moved_to), show)
         with closing(edit):
             if not force:
-                keep_earlier_layer(edit.request, open_source)
+                check_layer_folder(edit.request, open_source)
             _run_job(job, edit, preview, ())
 
 
@@ -165,7 +165,7 @@ def _print_rough_plan(request: EditRequest, heard: Reading | None) -> Pack | Non
             for number, sound_pass in enumerate(edit.passes):
                 if sound_pass.follows_plan:
                     print_passages(edit.plan_lines(number))
-            seconds = rough_seconds(edit, is_rough=True)
+            seconds = quick_estimate_seconds(edit, is_rough=True)
             print(f"its masks are made first; all takes about {format_span(seconds)}", flush=True)
             return edit.pack
     return None
@@ -174,7 +174,7 @@ def _print_rough_plan(request: EditRequest, heard: Reading | None) -> Pack | Non
 def _needs_masks_first(request: EditRequest) -> bool:
     """Return whether the sampling for one sound can only be planned with exact masks."""
     mask, recipe = request.mask, request.recipe
-    is_parsed = mask.region and not can_sketch(mask, recipe.region)
+    is_parsed = mask.region and not rough_masks_suffice(mask, recipe.region)
     is_corrected = any(correction.region for correction in mask.corrections)
     return recipe.samples_frames and bool(mask.follows_objects or is_parsed or is_corrected)
 
@@ -238,7 +238,7 @@ def _show_edit(
 def _print_time(edit: FileEdit) -> float:
     """Print and return the estimated seconds of the edit. Return 0 if they cannot be estimated quickly."""
     with CONSOLE.status("measuring a step"):
-        seconds = rough_seconds(edit)
+        seconds = quick_estimate_seconds(edit)
     if seconds:
         way = "painted" if any(sound_pass.painting for sound_pass in edit.passes) else "drawn"
         way = f"sampled by {edit.pack.name}" if edit.steps else way

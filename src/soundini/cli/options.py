@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 from tyro.conf import Fixed, FlagCreatePairsOff, Positional, Suppress, UseAppendAction, arg
 
-from soundini.base.memory import no_collection
+from soundini.base.memory import paused_gc
 from soundini.base.settings_files import read_text
 from soundini.cli.fetching import offer_clip, offer_method, offer_models
 from soundini.cli.flags import SETTING_OF
@@ -230,7 +230,7 @@ class EditOptions:
     @property
     def _start(self) -> Start:
         """The models and the preset that the options modify, before any fallback for models that are not installed."""
-        with no_collection():
+        with paused_gc():
             from soundini.editing.request.default import Asked, start_of
 
         sounds = self, *self.also
@@ -307,7 +307,7 @@ class EditOptions:
 
         A recorded edit keeps these *ways*, unless an option affects the choice. ``loaded`` receives the sounds loaded here.
         """
-        with no_collection():
+        with paused_gc():
             from soundini.editing.overview import Overview
             from soundini.editing.request.default import require_method
             from soundini.editing.way import choose_ways

@@ -14,7 +14,7 @@ from soundini.editing.overview import Overview
 from soundini.editing.request.edit import EditRequest
 from soundini.errors import MaskError
 from soundini.events import EditDone, FrameDone
-from soundini.sound.track.onsets import least_strength
+from soundini.sound.track.onsets import minimum_strength
 
 _FLASH_SECONDS = 0.2
 """Time after an onset during which the flash hides the rest of the effect."""
@@ -80,7 +80,7 @@ def _choose_frames(edit: FileEdit, count: int) -> list[int]:
     if count > 1:
         return [masked[i] for i in spread_indices(len(masked), count)]
     # Where the user has deleted an onset, the sound is loud but the effect does not show.
-    level = edit.track.strength * (least_strength(first_pass.driver) + _WEIGHT_WITHOUT_ONSET)
+    level = edit.track.strength * (minimum_strength(first_pass.driver) + _WEIGHT_WITHOUT_ONSET)
     loudest = max(masked, key=lambda i: float(level[i]))
     follows_onsets = any(effect.strikes for effect in cues.effects.values())
     if follows_onsets and cues.ages[loudest] < _PEAK_SECONDS:

@@ -11,7 +11,7 @@ from soundini.base.files import home_folder
 from soundini.cli.failures import Failures
 from soundini.cli.fetching import fetch, print_import
 from soundini.cli.options import Force
-from soundini.editing.request.own_files import keep_other_files
+from soundini.editing.request.own_files import refuse_foreign_files
 from soundini.errors import ConfigError
 from soundini.models.store import downloads_folder, inventory, models_folder
 
@@ -121,7 +121,7 @@ class MakeRandom:
         from soundini.models.checkpoints.importing import make_random
 
         if not self.force:
-            keep_other_files([self.output])
+            refuse_foreign_files([self.output])
         print(make_random(self.layout, self.output, self.seed))
         return 0
 

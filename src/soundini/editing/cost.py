@@ -36,7 +36,7 @@ _LIMIT_FRACTION = 0.9
 """Fraction of the limit ``compute.memory`` that an edit may use."""
 _PARSING_SECONDS, _FINE_SECONDS = 0.06, 0.05
 """Time per frame for quick mattes, and the additional time for fine mattes."""
-_OBJECT_SECONDS, _ROUGH_SECONDS = 0.1, 0.08
+_OBJECT_SECONDS, _FALLBACK_SECONDS = 0.1, 0.08
 """Time per frame to track one object: with SAM, and with the fallback tracker."""
 _LOADING_SECONDS = 6.0
 """Time to load SAM."""
@@ -73,7 +73,7 @@ def estimate(edit: FileEdit) -> Cost:
 
 
 def _matte_seconds(edit: FileEdit) -> float:
-    tracking = _ROUGH_SECONDS * sum(pass_.mask.follows_objects for pass_ in edit.request.each)
+    tracking = _FALLBACK_SECONDS * sum(pass_.mask.follows_objects for pass_ in edit.request.each)
     if edit.followed and load_network():
         surveys = any(pass_.recipe.effect.figures == "followed" for pass_ in edit.passes)
         surveys &= not any(pass_.mask.follows_objects for pass_ in edit.request.each)
@@ -98,7 +98,7 @@ def _timed_seconds(edit: FileEdit) -> float:
     return seconds
 
 
-def rough_seconds(edit: FileEdit, *, is_rough: bool = False) -> float:
+def quick_estimate_seconds(edit: FileEdit, *, is_rough: bool = False) -> float:
     """Estimate the time of an edit cheaply, or return 0 for large models, where timing even one step may be slow.
 
     Args:

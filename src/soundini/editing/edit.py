@@ -26,7 +26,7 @@ from soundini.models.pack import Pack
 from soundini.models.packs import with_prior
 from soundini.rendering.compositing.dissolves import through_dissolves
 from soundini.rendering.compositing.stream import Frame, Stream
-from soundini.rendering.drawing.change import change_in, loudness_correlation
+from soundini.rendering.drawing.change import loudness_correlation, mean_change_in_mask
 from soundini.sampling.windows.steadiness import SeamMeter
 from soundini.sampling.windows.store import Progress, WindowStore
 from soundini.scene.large_parser import LargeParser
@@ -65,7 +65,7 @@ def run_passes(
                 source, mask = item.seen.picture, np.ones_like(mask)
             if seams is not None:
                 seams.add(len(changes), source, item.edited, mask)
-            changes.append(change_in(source, item.edited, mask))
+            changes.append(mean_change_in_mask(source, item.edited, mask))
         return item
 
     *first_windows, windows = accumulate((pass_.windows for pass_ in stems), initial=0)

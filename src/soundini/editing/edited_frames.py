@@ -10,10 +10,10 @@ from soundini.effects.registry import all_effects
 from soundini.models.pack import Pack
 from soundini.sound.hearing.listener import NO_EFFECT
 from soundini.sound.track.align import UNSEEN, AlignedSound
-from soundini.sound.track.dynamics import LINGERS
+from soundini.sound.track.dynamics import LINGER_SECONDS
 from soundini.sound.track.hearing import SoundTrack
-from soundini.sound.track.onsets import LINGERING_FADE, least_strength
-from soundini.sound.track.showing import beside_speech
+from soundini.sound.track.onsets import LINGERING_FADE, minimum_strength
+from soundini.sound.track.showing import non_speech_weight
 from soundini.sound.track.timeline import FADE, presence
 
 
@@ -27,14 +27,16 @@ def find_edited(
     """
     recipe, times = request.recipe, driver.times
     loudness = driver.shaped(driver.with_brief_onsets(driver.loudness[1]))
-    is_heard = np.maximum(loudness, least_strength(driver)) * max(1, recipe.effect.amount) >= UNSEEN
+    is_heard = (
+        np.maximum(loudness, minimum_strength(driver)) * max(1, recipe.effect.amount) >= UNSEEN
+    )
     classes = track.chosen_effects
     ignores_talk = pack.is_described or way_of(recipe, request.models) == "effect"
     if ignores_talk and track.table and not recipe.guidance.words:
         has_effect = classes.shares[:, np.not_equal(classes.names, NO_EFFECT)].any(1)
-        is_heard &= has_effect | (beside_speech(track) > 0)
+        is_heard &= has_effect | (non_speech_weight(track) > 0)
     names = [name for name, x in zip(classes.names, classes.shares.T, strict=True) if x.any()]
-    lingers = max([LINGERS, *(x.lingers for x in map(all_effects().get, names) if x)])
+    lingers = max([LINGER_SECONDS, *(x.lingers for x in map(all_effects().get, names) if x)])
     heard = times[is_heard]
     since = heard.searchsorted(times - lingers - LINGERING_FADE)
     ahead = max(FADE, recipe.sound.transition * ("thunderstorm" in names))  # storms build up early

@@ -32,7 +32,7 @@ from soundini.editing.request.edit import (
     preset_for,
     recipe_of_next_sound,
 )
-from soundini.editing.request.part import keep_earlier_layer
+from soundini.editing.request.part import check_layer_folder
 from soundini.editing.request.paths import sidecar_path
 from soundini.editing.request.starting import starting_fields
 from soundini.editing.sounds import LoadedSound
@@ -527,7 +527,7 @@ def edit_file(
         end=_moment_as_text(end),
         also=tuple(_added_sound(recipe_of_next_sound(first.recipe), **more) for more in also),
     )
-    keep_earlier_layer(request, open_source)
+    check_layer_folder(request, open_source)
     loaded: list[LoadedSound] = []
     request = choose_ways(request, any_models=begin.any_models, loaded=loaded)
     if begin.fallback:

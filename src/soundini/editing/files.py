@@ -26,7 +26,7 @@ from soundini.errors import Message, on_failure
 from soundini.events import EditDone, EditEvent, FileDone, FrameDone, MaskMade
 from soundini.media.layer import layer, layer_notes, writing_layer
 from soundini.media.video import VideoFrame
-from soundini.media.video_info import kept_format, written_fields
+from soundini.media.video_info import kept_pixel_format, written_fields
 from soundini.media.writer import VideoWriter
 from soundini.models.config import SLIM_FILE
 from soundini.models.pack import Pack
@@ -104,7 +104,7 @@ def run_edit(
     """Source frames that are not written yet. The writer copies unchanged pixels from their original planes."""
     with ExitStack() as stack:
         stack.callback(edit.close)
-        pixels = kept_format(edit.info, request.recipe.output.pixel_format)
+        pixels = kept_pixel_format(edit.info, request.recipe.output.pixel_format)
         sources = stack.enter_context(closing(edit.sources(pixels)))
         writer = write_layer = None
         early_warnings = edit.warnings  # some need the masks, which are deleted at the end

@@ -38,14 +38,14 @@ from soundini.kit.effect import Effect
 from soundini.media.notes import input_notes
 from soundini.media.photograph import Photograph
 from soundini.media.video import Video
-from soundini.media.video_info import VideoInfo, kept_format, written_fields
+from soundini.media.video_info import VideoInfo, kept_pixel_format, written_fields
 from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack
 from soundini.models.ready import READY_PACK, find_ready
 from soundini.models.store import LAPTOP_PACKS
 from soundini.rendering.cues.sheet import shown_classes
 from soundini.scene.fine_mattes import FineMattes
-from soundini.scene.footage import Footage, footage_reader, moments_of
+from soundini.scene.footage import Footage, footage_reader, frame_midpoints
 from soundini.scene.masks.clip import ClipToMask
 from soundini.scene.masks.spool import MaskSpool
 from soundini.scene.objects.followed import follow_figures
@@ -261,7 +261,9 @@ def _edited_frames(
     for single, track, sound in zip(request.each, tracks, sounds, strict=True):
         with _naming_sound(single, request):
             driver = (
-                sound.driver.along(*moments_of(footage.times)) if sound.driver else track.aligned
+                sound.driver.along(*frame_midpoints(footage.times))
+                if sound.driver
+                else track.aligned
             )
             is_edited |= find_edited(single, pack, track, driver)
     return is_edited
@@ -413,7 +415,7 @@ def _video_notes(request: EditRequest, info: VideoInfo) -> Iterator[Message]:
             "{file}: is a 360-degree video; the output loses that flag, so set it again before publishing",
             {"file": request.video},
         )
-    pixels = kept_format(info, request.recipe.output.pixel_format)
+    pixels = kept_pixel_format(info, request.recipe.output.pixel_format)
     if info.fields is not None and written_fields(info, pixels) is not None:
         yield Message(
             "{file}: is interlaced, so what is written is too, but its two fields are edited as one frame; "

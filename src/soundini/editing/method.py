@@ -18,7 +18,7 @@ from soundini.sound.hearing.listener import NO_EFFECT
 from soundini.sound.track.hearing import SoundTrack, is_drawn
 
 PassMethod = Literal["drawn", "painted", "sampled"]
-NO_MATERIALS = ("fire", "explosion", "thunderstorm")
+UNTILEABLE_EFFECTS = ("fire", "explosion", "thunderstorm")
 """Effects that no tiled material can show."""
 MAX_UNDRAWN_SHARE = 0.25
 """A sound is drawn as one of these effects only if less than this fraction of it lacks a drawn effect."""
@@ -64,13 +64,13 @@ def choose_method(
 
 
 def _is_untileable(recipe: Recipe, track: SoundTrack) -> bool:
-    """Return whether a sound is mostly one of :data:`NO_MATERIALS`, so that a pack for materials has to draw it."""
+    """Return whether a sound is mostly one of :data:`UNTILEABLE_EFFECTS`, so that a pack for materials has to draw it."""
     if recipe.sound.passages != "all" or recipe.guidance.words:
         return False
     names, shares = shown_classes(track.chosen_effects, recipe.sound.typical)
     weights = dict(zip(names, track.strength @ shares, strict=True))
     weights.pop(NO_EFFECT, None)
-    no_materials = sum(weights.get(name, 0) for name in NO_MATERIALS)
+    no_materials = sum(weights.get(name, 0) for name in UNTILEABLE_EFFECTS)
     undrawn = sum(weight for name, weight in weights.items() if not is_drawn(name))
     total = sum(weights.values())
     return no_materials > total / 2 and undrawn < MAX_UNDRAWN_SHARE * total

@@ -8,7 +8,7 @@ from dataclasses import replace
 from functools import lru_cache
 from pathlib import Path
 
-from soundini.base.memory import no_collection
+from soundini.base.memory import paused_gc
 from soundini.config.recipe import ComputeConfig, JointConfig, Recipe
 from soundini.editing.request.edit import PRESET_PACKS, EditRequest, is_sampled
 from soundini.errors import needing_torch
@@ -42,10 +42,10 @@ def _load_pack(request: EditRequest, joint: object) -> Pack:
     is_folder = models not in (*PRESET_PACKS, EMBEDDED, "debug")
     if is_folder and not _samples(request) and not ((folder := find_pack(models)) / JOINT).is_dir():
         return Pack(read_config(folder)["name"], folder)  # only its scene parser is used
-    with needing_torch(), no_collection():
+    with needing_torch(), paused_gc():
         from soundini.models.arithmetic import check_sampling, pick_dtype
         from soundini.models.compute import pick_device
-        from soundini.models.packs.networks import add_prior, load_encoders, with_own_prior
+        from soundini.models.packs.networks import add_prior, load_encoders, with_user_prior
         from soundini.models.packs.pack import check_sound_encoder
         from soundini.sampling.packs import encoders_around, load_pack
 
@@ -65,7 +65,7 @@ def _load_pack(request: EditRequest, joint: object) -> Pack:
         else:
             return load_pack(models, dtype=dtype, **chosen)
         if request.prior:
-            return with_own_prior(encoders, request.prior, device, dtype)
+            return with_user_prior(encoders, request.prior, device, dtype)
         return add_prior(encoders, models, device, dtype)
 
 

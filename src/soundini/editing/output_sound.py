@@ -21,7 +21,7 @@ from soundini.media.synthetic.synthetic import SYNTHETIC, sound_of
 from soundini.rendering.cues.onsets import onsets_along
 from soundini.sound.track.align import AlignedSound
 from soundini.sound.track.ducking import ducked, talk_of
-from soundini.sound.track.onsets import least_strength
+from soundini.sound.track.onsets import minimum_strength
 
 SYNC_SECONDS = 1e-3
 """Maximum offset at which the video's own sound is still treated as unmoved."""
@@ -161,7 +161,9 @@ def _synthetic(pass_: Pass) -> Sound | None:
     seconds = [] if onsets is None else (onsets - driver.began).tolist()
     sound = sound_of(effects[0].name, driver.duration, seconds, pass_.recipe.seed)
     times = np.arange(sound.samples.shape[1]) / sound.sample_rate
-    level = np.interp(times, driver.times, np.maximum(driver.strength()[1], least_strength(driver)))
+    level = np.interp(
+        times, driver.times, np.maximum(driver.strength()[1], minimum_strength(driver))
+    )
     return replace(sound, samples=(sound.samples * level).astype(np.float32))
 
 

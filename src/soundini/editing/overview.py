@@ -30,11 +30,11 @@ from soundini.models.pack import Pack
 from soundini.models.store import SMALL_PACK
 from soundini.sampling.windows.plan import stride_at
 from soundini.scene.fine_mattes import FineMattes
-from soundini.scene.footage import Footage, footage_reader, moments_of, no_frame
+from soundini.scene.footage import Footage, footage_reader, frame_midpoints, no_frame
 from soundini.sound.hearing.looks import blazes
 from soundini.sound.track.align import AlignedSound
 from soundini.sound.track.hearing import SoundTrack, choose_classes
-from soundini.sound.track.onsets import as_sampled, least_strength, scaled_strength
+from soundini.sound.track.onsets import as_sampled, minimum_strength, scaled_strength
 
 LEAD_SECONDS = 3.0
 """Seconds to read before a previewed frame, because effects that began earlier may still be moving or fading."""
@@ -122,7 +122,9 @@ class Overview:
     def sounds(self, loaded: Sequence[LoadedSound] = ()) -> list[tuple[AlignedSound, AlignedSound]]:
         """Return a pair (sound, sound that drives its strength) for each sound, aligned with the frames."""
         pairs = ((each.along(self.edges), each.driver) for each in loaded or self.load())
-        return [(x, driver.along(*moments_of(self.edges)) if driver else x) for x, driver in pairs]
+        return [
+            (x, driver.along(*frame_midpoints(self.edges)) if driver else x) for x, driver in pairs
+        ]
 
     def regions(self, pack: Pack) -> tuple[str, ...]:
         """Return the automatic region of the first sound in each frame. This decodes the frames."""
@@ -172,7 +174,7 @@ class Overview:
     def strengths(self, loaded: Sequence[LoadedSound] = ()) -> list[np.ndarray]:
         """Return the strength of each sound at each frame. This needs no models."""
         drivers = (driver for _, driver in self.sounds(loaded))
-        return [np.maximum(each.strength()[1], least_strength(each)) for each in drivers]
+        return [np.maximum(each.strength()[1], minimum_strength(each)) for each in drivers]
 
     def around(self, shown: range) -> range | None:
         """Return the frames that must be read to preview the frames ``shown``, or None for the whole part.

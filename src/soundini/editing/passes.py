@@ -48,7 +48,7 @@ from soundini.rendering.placement.staging import Staging
 from soundini.rendering.placement.wading import find_waders, without_wading_feet
 from soundini.sampling.windows.plan import within_shots
 from soundini.sampling.windows.store import Progress
-from soundini.scene.footage import Footage, Seen, moments_of, seen_along
+from soundini.scene.footage import Footage, Seen, attach_mattes, frame_midpoints
 from soundini.scene.mattes import Mattes, MatteSource
 from soundini.scene.subject import as_figures, parsed_cast
 from soundini.sound.hearing.looks import floods
@@ -59,7 +59,7 @@ from soundini.sound.track.hearing import Classes, SoundTrack, choose_classes, li
 from soundini.sound.track.names import described_kind
 from soundini.sound.track.onsets import as_sampled
 from soundini.sound.track.passages import times_of
-from soundini.sound.track.showing import beside_speech, without_lingering
+from soundini.sound.track.showing import non_speech_weight, without_lingering
 from soundini.sound.track.timeline import presence
 
 if TYPE_CHECKING:
@@ -335,10 +335,12 @@ class Pass:
 
     def seen(self, images: Iterable[np.ndarray], is_wanted: np.ndarray) -> Iterator[Seen]:
         """Analyse the source frames, and compute mattes for those where ``is_wanted`` is true."""
-        slates = self.cues.slates(is_wanted.tolist())
+        frame_infos = self.cues.frame_infos(is_wanted.tolist())
         if self.sparse_mattes:
-            slates = [replace(each, number=n) for n, each in enumerate(slates, slates[0].number)]
-        return seen_along(self.sparse_mattes or self.footage.mattes, images, slates)
+            frame_infos = [
+                replace(each, number=n) for n, each in enumerate(frame_infos, frame_infos[0].number)
+            ]
+        return attach_mattes(self.sparse_mattes or self.footage.mattes, images, frame_infos)
 
     def cued(self, cues: Cues) -> Pass:
         """Return the same pass with another cue sheet for its frames."""
@@ -410,7 +412,7 @@ def plan_pass(
         if track.table and not follows_sound and (zone := placements.first.zone):
             track = choose_classes(track, recipe.sound.heard_as or track.described, zone)
         track = with_wind(track, footage, recipe)
-    driving = track.aligned if driver is None else driver.along(*moments_of(footage.times))
+    driving = track.aligned if driver is None else driver.along(*frame_midpoints(footage.times))
     method = choose_method(pack, recipe, track, has_terms=bool(terms), is_object=region.is_object)
     unsampled = ()
     if method == "sampled" and not terms and (only_drawn := as_only_drawn(track, recipe)):
@@ -420,7 +422,7 @@ def plan_pass(
     if not is_drawn:  # no effect is shown
         classes = Classes((), classes.shares[:, :0])
         if track.table and pack.is_described and not recipe.guidance.words:
-            is_heard = is_heard * beside_speech(track)
+            is_heard = is_heard * non_speech_weight(track)
             driving = without_lingering(driving, track)
 
     def write(striking: Sequence[Trigger] = ()) -> Cues:

@@ -30,8 +30,8 @@ from soundini.models.pack import Pack, ReadyPack
 from soundini.models.packs import with_prior
 from soundini.rendering.placement.region import Region
 from soundini.rendering.placement.staging import (
+    MIN_PART_AREA,
     ROOM,
-    SCRAP,
     WORLD,
     can_be_world,
     makes_worlds,
@@ -277,7 +277,7 @@ def _suited_parts(track: SoundTrack, recipe: Recipe, look: Look | None, framing:
         min_shares = {
             "person,animal": MIN_FIGURE_SHARE,
             "vehicle": MIN_FIGURE_SHARE,
-            "ground,water": SCRAP,
+            "ground,water": MIN_PART_AREA,
         }
         return next(
             (x for x in min_shares if framing.share(*x.split(",")) >= min_shares[x]), BACKGROUND
@@ -285,7 +285,9 @@ def _suited_parts(track: SoundTrack, recipe: Recipe, look: Look | None, framing:
     heard = None if recipe.guidance.words else track.main_class
     if heard and heard.effect == NO_EFFECT and isinstance(look, SoundClass):
         heard = look
-    has_subject = framing.share(*GROUND) < ROOM and max(map(framing.share, FOREGROUND)) >= SCRAP
+    has_subject = (
+        framing.share(*GROUND) < ROOM and max(map(framing.share, FOREGROUND)) >= MIN_PART_AREA
+    )
     if has_subject and not recipe.samples_frames and heard and heard.effect == SAMPLED:
         return SUBJECT
     return stage(framing, look, recipe, "").region

@@ -21,7 +21,7 @@ from soundini.rendering.drawing.draw import region_size
 from soundini.rendering.placement.region import Region
 
 
-class ReadEdit:
+class ReplannableEdit:
     """A prepared edit that can be replanned. Its masks are deleted when they are garbage-collected."""
 
     def __init__(self, edit: FileEdit) -> None:
@@ -66,7 +66,7 @@ def _shrunk(pass_: Pass, size: tuple[int, int]) -> Pass:
         region=replace(pass_.region, masks=masks, bounds=bounds, frame_size=size),
         drawing=pass_.drawing and replace(pass_.drawing, frame_size=size, region_size=inside),
         sampler=pass_.sampler and replace(pass_.sampler, frame_size=size),
-        others=ReadEdit.shrunk(pass_.others, size),
+        others=ReplannableEdit.shrunk(pass_.others, size),
     ).planned(pass_.recipe)
 
 

@@ -23,7 +23,7 @@ from soundini.media.opening import contents_of
 from soundini.media.sound import load_sound, require_audible
 from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo
-from soundini.scene.footage import moments_of, no_frame
+from soundini.scene.footage import frame_midpoints, no_frame
 from soundini.sound.hearing.ear import CONTEXT_SECONDS
 from soundini.sound.track.align import AlignedSound, PlacedSound
 from soundini.sound.track.hearing import SoundTrack
@@ -54,7 +54,7 @@ class LoadedSound:
         Args:
             edges: start of each frame in seconds of the video, followed by the end of the last frame.
         """
-        aligned = self.placed.along(*moments_of(edges))
+        aligned = self.placed.along(*frame_midpoints(edges))
         if self.track is None:
             return aligned
         heard = self.track.aligned

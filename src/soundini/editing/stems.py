@@ -20,8 +20,8 @@ from soundini.sound.track.stems import (
     PlacedStem,
     Stem,
     find_stems,
+    normalise_passages,
     with_drawn_knocks,
-    with_own_ranges,
 )
 
 
@@ -32,7 +32,7 @@ def has_stems(recipe: Recipe) -> bool:
 
 def prepare_for_stems(track: SoundTrack, recipe: Recipe) -> SoundTrack:
     """If a track will be split, normalise each passage's loudness, and mark knocks over an ambience to be drawn."""
-    return with_own_ranges(with_drawn_knocks(track)) if has_stems(recipe) else track
+    return normalise_passages(with_drawn_knocks(track)) if has_stems(recipe) else track
 
 
 def choosing_stems(

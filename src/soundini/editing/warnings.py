@@ -396,7 +396,7 @@ def silence_warnings(pass_: Pass) -> Iterator[Message]:
     covered = frames[[box is not None for box in pass_.region.bounds]].tolist()
     audible = frames[np.flatnonzero(pass_.cues.strength)].tolist()
     follows_sound = not pass_.is_driven and pass_.driver.given_times is None
-    yield from pass_.cues.standstills([box is not None for box in pass_.region.bounds])
+    yield from pass_.cues.freeze_warnings([box is not None for box in pass_.region.bounds])
     if not presence(pass_.driver.during, pass_.driver.times, 0).any():
         yield Message(
             "no frame is edited: {option} is outside the edited part, {begin:.1f} to {end:.1f} s of the video",

@@ -21,7 +21,7 @@ from soundini.kit.layout import Shot, ShotLayout, View
 from soundini.kit.music import Music
 from soundini.kit.thing import Thing
 from soundini.scene.framing import Framing
-from soundini.scene.layers import BESIDE, Layers, bystanders, guided
+from soundini.scene.layers import IN_FRONT_RAMP, Layers, bystanders, guided
 from soundini.scene.parts import PARTS
 
 COARSE_STEP = 8  # downscale factor of a coarse field
@@ -296,7 +296,7 @@ class Scene[SettingsT]:
     @cached_property
     def at_thing(self) -> np.ndarray:
         """The visibility matte of an effect that comes from the :attr:`thing`, in front of it and of whoever holds it."""
-        return self.behind(self.subject_foot - BESIDE[0] * self.size[0])
+        return self.behind(self.subject_foot - IN_FRONT_RAMP[0] * self.size[0])
 
     @cached_property
     def close_up(self) -> float:

@@ -28,7 +28,7 @@ _HDR_TRANSFERS = {14: "BT.2020", 15: "BT.2020", PQ: "PQ (SMPTE 2084)", HLG: "HLG
 BT2020 = 9
 """Code of the BT.2020 primaries, and also of its YUV matrix with non-constant luminance."""
 
-COMMON = "yuv420p"
+COMMON_PIXEL_FORMAT = "yuv420p"
 """The pixel format that every player supports."""
 PLANAR_RGB = "gbrp"
 """Red, green and blue with eight bits each, which H.264 can hold too."""
@@ -128,7 +128,9 @@ class ColorConverter:
         scale = 1.0 if side is None else min(1.0, side / max(frame.width, frame.height))
         is_full_range = frame.format.is_rgb or frame.format.name.startswith("yuvj")
         width, height = (max(1, round(scale * each)) for each in (frame.width, frame.height))
-        if scale < 1 and frame.format.name == COMMON:  # two steps take half the time of one
+        if (
+            scale < 1 and frame.format.name == COMMON_PIXEL_FORMAT
+        ):  # two steps take half the time of one
             frame = self._scaler.reformat(
                 frame, width, height, interpolation=Interpolation.AREA, threads=1
             )

@@ -11,7 +11,7 @@ from av.video.reformatter import ColorRange, VideoReformatter
 from soundini.media.color import (
     BT709,
     BT2020,
-    COMMON,
+    COMMON_PIXEL_FORMAT,
     EXACT_SCALING,
     FULL_RANGE,
     HLG,
@@ -69,7 +69,7 @@ class SdrConverter:
         )
         out = self._to_yuv.reformat(
             self._apply_table(rgb, self._tags),
-            format=COMMON,
+            format=COMMON_PIXEL_FORMAT,
             src_colorspace=BT709,
             dst_colorspace=BT709,
             src_color_range=ColorRange.JPEG,

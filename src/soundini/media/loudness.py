@@ -9,7 +9,14 @@ from typing import Literal
 
 import numpy as np
 
-from soundini.media.meter import HOP, MOMENT, SILENT_BELOW, HopStatistics, Level, LevelMeter
+from soundini.media.meter import (
+    HOP,
+    MOMENTARY_SECONDS,
+    SILENCE_BELOW_DB,
+    HopStatistics,
+    Level,
+    LevelMeter,
+)
 from soundini.media.sound import Sound
 
 _MAX_LOOKAHEAD_RATIO = 1.25
@@ -90,12 +97,12 @@ def envelope(
     if kind == "off":
         return np.ones(len(times), np.float32)
     hops = HopStatistics.of(sound.samples, sound.sample_rate)
-    levels = hops.rms(MOMENT if kind == "loudness" else _ONSET_SECONDS)
+    levels = hops.rms(MOMENTARY_SECONDS if kind == "loudness" else _ONSET_SECONDS)
     if len(levels) == 0 or reference <= 0:
         return np.zeros(len(times), np.float32)
     if kind == "loudness":
         # Half of the averaging window lies in the future, and no effect may precede its sound.
-        window_hops = max(1, round(MOMENT * sound.sample_rate / HOP))
+        window_hops = max(1, round(MOMENTARY_SECONDS * sound.sample_rate / HOP))
         before = np.lib.stride_tricks.sliding_window_view(
             np.pad(hops.rms(0.0), (window_hops - 1, 0)), window_hops
         )
@@ -142,10 +149,10 @@ def onset_times(sound: Sound, *, after_silence: bool = True) -> list[float]:
     if len(levels) == 0 or reference <= 0:
         return []
     hop_seconds = HOP / sound.sample_rate
-    decibels = np.maximum(_decibels(levels, reference), -SILENT_BELOW)
+    decibels = np.maximum(_decibels(levels, reference), -SILENCE_BELOW_DB)
     window = max(1, round(_ONSET_BASELINE_SECONDS / hop_seconds))
     padded = np.pad(
-        decibels, (window, 0), constant_values=-SILENT_BELOW if after_silence else decibels[0]
+        decibels, (window, 0), constant_values=-SILENCE_BELOW_DB if after_silence else decibels[0]
     )
     baseline = np.lib.stride_tricks.sliding_window_view(padded[:-1], window).mean(1)
     found: list[float] = []

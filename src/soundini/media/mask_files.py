@@ -9,7 +9,7 @@ from pathlib import Path
 
 import numpy as np
 
-from soundini.base.files import check_output, check_target, check_writable, write_whole
+from soundini.base.files import check_output, check_target, check_writable, write_atomically
 from soundini.errors import ConfigError, Message, Option
 from soundini.media.color import SDR
 from soundini.media.layer import check_layer, is_video_name, png_folder_notes, writing_layer
@@ -71,7 +71,7 @@ def write_masks(
                 file=path,
                 option=Option("end", str(first + 1)),
             )
-        write_whole(path, marked_png(next(levels)))
+        write_atomically(path, marked_png(next(levels)))
         return ()
     comment = f"{_COMMENT}{first}"
     if _is_mp4(path):
@@ -94,7 +94,7 @@ def write_masks(
     return tuple(png_folder_notes(path, info))
 
 
-def exported_from(masks: VideoInfo) -> int | None:
+def first_exported_frame(masks: VideoInfo) -> int | None:
     """Return the frame of the source at which a video of masks begins, or None if soundini did not export that video."""
     found = re.fullmatch(_COMMENT + "([0-9]{1,9})", dict(masks.about).get("comment", ""))
     return int(found[1]) if found else None

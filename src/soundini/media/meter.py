@@ -10,9 +10,9 @@ import numpy as np
 
 HOP = 512
 """Samples from one level to the next."""
-MOMENT = 0.4
+MOMENTARY_SECONDS = 0.4
 """Seconds over which loudness is averaged: the "momentary" window of EBU R 128. It smooths out the crackles of a fire."""
-SILENT_BELOW = 30.0
+SILENCE_BELOW_DB = 30.0
 """Decibels below the full level at which a sound is treated as silence."""
 _REFERENCE_PERCENTILE = 95
 _MAX_LOUDEST_RATIO = 2.0
@@ -38,7 +38,7 @@ class Level:
         punch: percussiveness: the sum of the level's sudden rises per second, divided by the mean level.
         depth: fraction of the power that is deep bass, below about 50 Hz.
         begins: second at which the sound first reaches half of its full level.
-        silence: seconds of leading silence, until the sound comes within :data:`SILENT_BELOW` decibels of its full level.
+        silence: seconds of leading silence, until the sound comes within :data:`SILENCE_BELOW_DB` decibels of its full level.
         seconds: duration of the sound.
     """
 
@@ -81,16 +81,16 @@ class LevelMeter:
 
     def level(self) -> Level:
         hops = self.hops()
-        levels = hops.rms(MOMENT)
+        levels = hops.rms(MOMENTARY_SECONDS)
         if not len(levels):
             return Level(hops.peak, 0.0)
         middle = int(levels.argmax())
-        loudest = max(0.0, middle * HOP / self.sample_rate - MOMENT / 2)
+        loudest = max(0.0, middle * HOP / self.sample_rate - MOMENTARY_SECONDS / 2)
         percentile = float(np.percentile(levels, _REFERENCE_PERCENTILE))
         reference = max(percentile, float(levels.max()) / _MAX_LOUDEST_RATIO)
         begins, silence = (
             int((levels >= share * reference).argmax()) * HOP / self.sample_rate
-            for share in (0.5, 10 ** (-SILENT_BELOW / 20))
+            for share in (0.5, 10 ** (-SILENCE_BELOW_DB / 20))
         )
         seconds = self._count / self.sample_rate
         return Level(

@@ -24,7 +24,7 @@ from av.video.stream import VideoStream
 
 from soundini.errors import MediaError
 from soundini.media.color import (
-    COMMON,
+    COMMON_PIXEL_FORMAT,
     FULL_RANGE,
     PLANAR_EQUIVALENTS,
     PLANAR_RGB,
@@ -190,7 +190,7 @@ def read_info(path: Path) -> VideoInfo:
             orientation=orientation,
             start_time=(first_pts or 0) * time_base,
             has_audio=bool(container.streams.audio),
-            pixel_format=COMMON if is_hdr else frame.format.name,
+            pixel_format=COMMON_PIXEL_FORMAT if is_hdr else frame.format.name,
             codec=stream.codec_context.name,
             hdr=tags if is_hdr else None,
             fields=_field_order(frame),
@@ -334,14 +334,14 @@ def _field_order(frame: AvFrame) -> FieldOrder | None:
     return "tff"
 
 
-def kept_format(info: VideoInfo, choice: str) -> str | None:
+def kept_pixel_format(info: VideoInfo, choice: str) -> str | None:
     """Return the pixel format in which an edit keeps the source's samples, or None if it is converted from RGB to ``yuv420p``.
 
     Args:
         choice: the value of the setting ``output.pixel_format``.
     """
     name = _nearest_h264_format(info)
-    return name if choice == "source" or name == COMMON else None
+    return name if choice == "source" or name == COMMON_PIXEL_FORMAT else None
 
 
 def _nearest_h264_format(info: VideoInfo) -> str:
@@ -368,7 +368,7 @@ def written_fields(info: VideoInfo, pixel_format: str | None) -> FieldOrder | No
 
     An interlaced source cannot keep its fields if it is rotated or RGB, or if a field has no whole number of chroma rows.
     """
-    name = pixel_format or COMMON
+    name = pixel_format or COMMON_PIXEL_FORMAT
     if name == PLANAR_RGB or info.orientation != Orientation():
         return None
     return info.fields if info.height % (2 * PlaneLayout.of(name).chroma_rows) == 0 else None

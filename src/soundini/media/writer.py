@@ -25,7 +25,7 @@ from av.video.stream import VideoStream
 
 from soundini.base.files import PartialFile, check_output, writing
 from soundini.errors import MediaError, on_failure
-from soundini.media.color import COMMON, PLANAR_RGB, ColorConverter, ColorTags
+from soundini.media.color import COMMON_PIXEL_FORMAT, PLANAR_RGB, ColorConverter, ColorTags
 from soundini.media.output_sound import AudioMode, OutputSound, chapters_between
 from soundini.media.pyav import Filters
 from soundini.media.sound import Sound
@@ -53,7 +53,7 @@ class VideoWriter:
     Args:
         path: The output, which must end in ``.mp4``.
         like: The size, rate, time base and colours to write, such as a video's ``info``.
-        pixel_format: See :func:`soundini.media.video_info.kept_format`. The default is ``yuv420p``, which all players support.
+        pixel_format: See :func:`.video_info.kept_pixel_format`. The default is ``yuv420p``, which all players support.
             It needs even sides, so the last column or row of an odd frame is repeated.
         crf: Quality from 0 (lossless) to 51; 18 is visually lossless.
         preset: x264's trade of time for size, ``ultrafast`` to ``veryslow``.
@@ -103,7 +103,7 @@ class VideoWriter:
         source = None if audio_source is None else Path(audio_source)
         self.path = check_output(path, [source] if source else [])
         self._shape = like.height, like.width, 3
-        self._pixel_format = pixel_format or COMMON
+        self._pixel_format = pixel_format or COMMON_PIXEL_FORMAT
         if pixel_format is None:
             like = replace(
                 like, width=like.width + like.width % 2, height=like.height + like.height % 2

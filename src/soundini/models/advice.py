@@ -28,7 +28,7 @@ _IMG2IMG_START = 0.75
 """Noise level at which an image keeps its layout and its colours, and the prompt can still change what it shows."""
 SURROUNDINGS = {"region.pad": 0.25, "region.fill": False}
 """Settings that show an inpainting model the scene around a region."""
-FOR_LATENTS = {
+LATENT_SETTINGS = {
     "sampling.coarse": 0,
     "guidance.smooth": 0,
     "guidance.flow_on": "predicted",
@@ -56,7 +56,7 @@ def advice(prior: str) -> dict[str, Any]:
     start = 1.0 if inpaints else _IMG2IMG_START
     takes_few_steps = is_distilled(unet, scheduler)
     settings = {
-        **FOR_LATENTS,
+        **LATENT_SETTINGS,
         "region.size": _training_side(unet, scale),
         **(SURROUNDINGS if inpaints else {}),
         "sampling.start": start,

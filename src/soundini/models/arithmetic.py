@@ -6,7 +6,7 @@ import torch
 import torch.nn.functional as F
 
 from soundini.errors import ConfigError
-from soundini.models.compute import multiplies_bfloat16
+from soundini.models.compute import has_native_bfloat16
 
 _WITHOUT_FLOAT16 = re.compile(r"\b(GTX 16\d\d|T\d{3,4}|MX ?[45]50|CMP 30HX)\b")
 """Names of NVIDIA's Turing cards without tensor cores, on which diffusion models give NaN in float16."""
@@ -41,7 +41,7 @@ def pick_dtype(name: str, device: torch.device) -> torch.dtype | None:
     if device.type == "cuda":
         card = torch.cuda.get_device_name(device) if torch.cuda.is_available() else ""
         return None if _WITHOUT_FLOAT16.search(card) else torch.float16
-    return torch.bfloat16 if multiplies_bfloat16(device) else None
+    return torch.bfloat16 if has_native_bfloat16(device) else None
 
 
 def pick_memory_format(device: torch.device) -> torch.memory_format:

@@ -53,7 +53,7 @@ def cast_matrices_to_bfloat16(network: torch.nn.Module) -> None:
             weights.data = weights.to(torch.bfloat16 if is_matrix else weights.dtype, copy=True)
 
 
-def multiplies_bfloat16(device: torch.device) -> bool:
+def has_native_bfloat16(device: torch.device) -> bool:
     """Return whether a device has native bfloat16 instructions. Emulated bfloat16 is far slower than float32.
 
     GPUs have them since Ampere (not T4, V100 or RTX 20xx). CPUs need AMX or AVX-512 BF16.

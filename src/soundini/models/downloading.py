@@ -40,7 +40,7 @@ class _StoppedError(Exception):
 
 
 @dataclass(frozen=True)
-class Arrived:
+class DownloadProgress:
     """Progress event: ``have`` of ``total`` bytes are downloaded. The total is an estimate if the size is not published."""
 
     file: str
@@ -65,7 +65,7 @@ def downloaded_bytes() -> int:
     return 0
 
 
-def download(entry: Entry, source: Source, url: str) -> Generator[Arrived, None, Path]:
+def download(entry: Entry, source: Source, url: str) -> Generator[DownloadProgress, None, Path]:
     """Download a file from one URL into the downloads folder, which the caller must have locked. Stop iterating to cancel.
 
     Raises:
@@ -87,18 +87,18 @@ def download(entry: Entry, source: Source, url: str) -> Generator[Arrived, None,
         while not result.done():
             if (received := downloaded_bytes()) > (source.bytes or received):
                 raise AddressError("it has more than {size:,} bytes", size=source.bytes)
-            yield Arrived(source.file, received, entry.expected_bytes_of(source))
+            yield DownloadProgress(source.file, received, entry.expected_bytes_of(source))
             wait([result], _PROGRESS_SECONDS)
-        fetched, least_bytes = result.result(), entry.least_bytes(source)
+        fetched, min_bytes = result.result(), entry.min_bytes(source)
         with fetched.open("rb") as file:  # hosts may send a login page or a quota notice
             if file.read(64).lstrip().lower().startswith((b"<!doctype html", b"<html")):
                 raise AddressError("it answers with a web page, not the file")
-        if difference := mismatch(fetched, source, least_bytes):
+        if difference := mismatch(fetched, source, min_bytes):
             raise AddressError("{why}", why=difference)
-        if path.exists() and mismatch(path, source, least_bytes):  # somebody put another file there
+        if path.exists() and mismatch(path, source, min_bytes):  # somebody put another file there
             rename_over(path, path.with_name(f"{path.name}.{file_hash(path)[:12]}.other"))
         rename_over(fetched, path)
-        yield Arrived(source.file, path.stat().st_size, path.stat().st_size)
+        yield DownloadProgress(source.file, path.stat().st_size, path.stat().st_size)
         return path
     finally:
         stop.set()

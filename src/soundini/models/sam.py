@@ -25,10 +25,10 @@ from transformers.initialization import no_init_weights
 from transformers.models.sam2_video.configuration_sam2_video import Sam2VideoConfig
 from transformers.models.sam2_video.modeling_sam2_video import Sam2VideoModel, get_1d_sine_pe
 
-from soundini.base.installed import fitting_library
+from soundini.base.installed import transformers_version_errors
 from soundini.base.resize import shrink
 from soundini.errors import ModelError
-from soundini.models.compute import cast_matrices_to_bfloat16, multiplies_bfloat16, pick_device
+from soundini.models.compute import cast_matrices_to_bfloat16, has_native_bfloat16, pick_device
 
 SIDE = 448
 """Side of the network's square input in pixels. SAM was trained at 1024, but at 448 its attention windows need no padding."""
@@ -87,7 +87,7 @@ def _prefers_bfloat16(device: torch.device) -> bool:
     """Return whether SAM is faster in bfloat16. On Intel's processors without AMX, float32 takes a third less time."""
     cpu = getattr(torch.cpu, "get_capabilities", dict)()  # not in every supported torch
     is_intel_without_amx = "Intel" in cpu.get("cpu_name", "") and not cpu.get("amx_bf16")
-    return multiplies_bfloat16(device) and not (device.type == "cpu" and is_intel_without_amx)
+    return has_native_bfloat16(device) and not (device.type == "cpu" and is_intel_without_amx)
 
 
 class Sam:
@@ -109,10 +109,10 @@ class Sam:
             ) from None
         target = pick_device(device)
         use_bf16 = target.type == "cpu" and _prefers_bfloat16(target)
-        with fitting_library(), no_init_weights():
+        with transformers_version_errors(), no_init_weights():
             # In bfloat16, torch's fused attention for CPUs takes twice as long as eager attention.
             model = empty_model("eager" if use_bf16 else None)
-        with fitting_library(RuntimeError):  # layers have other names or shapes
+        with transformers_version_errors(RuntimeError):  # layers have other names or shapes
             model.load_state_dict(tensors, assign=True)
         if use_bf16:
             cast_matrices_to_bfloat16(model)
@@ -218,7 +218,7 @@ class Sam:
         with self._building:
             if side not in self._models:
                 main = self._models[self._side]
-                with fitting_library(), no_init_weights(), torch.inference_mode(False):
+                with transformers_version_errors(), no_init_weights(), torch.inference_mode(False):
                     model = _model_for(main.config, side)
                     model.load_state_dict(main.state_dict(), assign=True)
                 self._models[side] = model.eval().to(self._device)  # pyright: ignore[reportArgumentType]
@@ -232,5 +232,5 @@ class Sam:
         """Enter inference mode with a fixed precision. A caller's autocast must not change the mattes, which are cached."""
         half = torch.bfloat16 if _prefers_bfloat16(self._device) else None
         autocast = torch.autocast(self._device.type, half, enabled=half is not None)
-        with fitting_library(), torch.inference_mode(), autocast:
+        with transformers_version_errors(), torch.inference_mode(), autocast:
             yield

@@ -144,7 +144,7 @@ class Entry:
         first = self.sources[0]
         return f"{first.urls[0]} ({first.fingerprint})"
 
-    def least_bytes(self, source: Source) -> int:
+    def min_bytes(self, source: Source) -> int:
         """Return the minimum valid file size: the published size, or else the size of the parameters in float16."""
         return source.bytes or 2 * self.numbers
 
@@ -191,13 +191,13 @@ def git_blob(path: Path) -> str:
         ).hexdigest()
 
 
-def mismatch(path: Path, source: Source, least_bytes: int = 0) -> str:
+def mismatch(path: Path, source: Source, min_bytes: int = 0) -> str:
     """Describe how a file differs from the published one, or return an empty string if it matches."""
     size = path.stat().st_size
     if source.bytes is not None and size != source.bytes:
         return f"it has {size:,} bytes, not {source.bytes:,}"
-    if size < least_bytes:
-        return f"it has {size:,} bytes, and the weights have at least {least_bytes:,}"
+    if size < min_bytes:
+        return f"it has {size:,} bytes, and the weights have at least {min_bytes:,}"
     expected = source.sha256 or source.sha256_prefix
     if expected is not None and not (actual := file_hash(path)).startswith(expected):
         return f"its sha256 is {actual}, not {expected}"

@@ -8,7 +8,12 @@ from collections.abc import Iterator, Sequence
 import cv2
 import numpy as np
 
-from soundini.scene.postproduction import BLACK_LEVEL, BLANK_DEVIATION, NOISE_LEVELS, OVERLAY
+from soundini.scene.postproduction import (
+    BLACK_LEVEL,
+    BLANK_DEVIATION,
+    MAX_OVERLAY_AREA,
+    NOISE_LEVELS,
+)
 
 _TRIED_LENGTHS = (4, 6, 9, 13, 19, 27, 38, 54, 80)
 """Candidate lengths of a dissolve, in frames."""
@@ -55,7 +60,9 @@ def _are_blank(images: np.ndarray) -> np.ndarray:
     """Return which frames are flat, or black or white apart from a logo or a caption. Mixing with such a frame is a fade."""
     levels = np.median(images, 1)
     marked = (np.abs(images - levels[:, None]) > NOISE_LEVELS).mean(1)
-    is_black_or_white = (np.minimum(levels, 255 - levels) <= BLACK_LEVEL) & (marked <= OVERLAY)
+    is_black_or_white = (np.minimum(levels, 255 - levels) <= BLACK_LEVEL) & (
+        marked <= MAX_OVERLAY_AREA
+    )
     return is_black_or_white | (images.std(1) < BLANK_DEVIATION)
 
 

@@ -29,7 +29,7 @@ from soundini.scene.layers import Layers
 from soundini.scene.mattes import READ_AHEAD, Mattes, MatteSource, matte_source
 from soundini.scene.outlines import FittedOutlines, SteadyOutlines
 from soundini.scene.shot import CLEAR_OPACITY, ShotFootage, pack_shots, unpack_shots
-from soundini.scene.stage import AS_FILMED, FAINTEST, Stage
+from soundini.scene.stage import AS_FILMED, MIN_VISIBLE_OPACITY, Stage
 
 _SHORT_CLIP_SECONDS = 5.0
 """A clip up to this length is analysed as a whole, so that a fire stays where it is when its sound is moved in time."""
@@ -67,7 +67,7 @@ class Footage:
         """Return the rows of a shot. A still has only one."""
         return range(shot.first, shot.first + (1 if self.is_still else len(shot)))
 
-    def slates(self) -> Iterator[FrameInfo]:
+    def frame_infos(self) -> Iterator[FrameInfo]:
         """Yield the :class:`FrameInfo` of each frame."""
         numbers = iter(self.frames)
         for index, shot in enumerate(self.camera.shots):
@@ -96,7 +96,7 @@ class Footage:
         return replace(self, camera=CameraPath.of(shots, self.camera.pixel_aspect))
 
 
-def moments_of(
+def frame_midpoints(
     times: Sequence[Fraction | float] | np.ndarray,
 ) -> tuple[np.ndarray, tuple[float, float]]:
     """Given :attr:`Footage.times`, return the midpoint of each frame, and the start and end of them all, in seconds."""
@@ -195,8 +195,8 @@ class FootageReader:
 
     def scenes(self, side: int | None, rows: range) -> Iterator[np.ndarray]:
         """Decode some frames for tracking, with their fades undone and their flashes replaced."""
-        slates = islice(self.read(side).slates(), rows.start, None)
-        return _clear_frames(zip(slates, self.pictures(side, rows), strict=False))
+        frame_infos = islice(self.read(side).frame_infos(), rows.start, None)
+        return _clear_frames(zip(frame_infos, self.pictures(side, rows), strict=False))
 
     def read(self, side: int | None) -> Footage:
         """Return the footage. Unless it is cached, this decodes all frames."""
@@ -283,15 +283,19 @@ class Seen:
         return self.stage.framed(shrink(matte, (width, height)), nothing)
 
 
-def seen_along(
-    source: MatteSource, images: Iterable[np.ndarray], slates: Iterable[FrameInfo] | None = None
+def attach_mattes(
+    source: MatteSource,
+    images: Iterable[np.ndarray],
+    frame_infos: Iterable[FrameInfo] | None = None,
 ) -> Iterator[Seen]:
     """Pair each frame with its mattes, shot by shot: parse, propagate, fit and smooth the outlines. A few frames are read ahead.
 
     Args:
-        slates: the :class:`FrameInfo` of each frame. By default the frames form one shot, without bars.
+        frame_infos: the :class:`FrameInfo` of each frame. By default the frames form one shot, without bars.
     """
-    frames = zip(map(FrameInfo, count()) if slates is None else slates, images, strict=False)
+    frames = zip(
+        map(FrameInfo, count()) if frame_infos is None else frame_infos, images, strict=False
+    )
     trackers: dict[int, FigureTracker] = {}
     for (shot, is_wanted, _), numbered in groupby(enumerate(frames), _run_key):
         run = (frame for _, frame in numbered)
@@ -302,7 +306,7 @@ def seen_along(
             yield from (Seen(image, None, frame_info.stage) for frame_info, image in run)
 
 
-def seen_roughly(footage: Footage) -> Iterator[Seen]:
+def coarse_stand_ins(footage: Footage) -> Iterator[Seen]:
     """Yield a cheap stand-in for each frame: the nearest small copy of its shot, with coarse mattes. No frame is decoded."""
     for shot in footage.camera.shots:
         views, cached = np.array(shot.views), {}
@@ -380,7 +384,7 @@ def _repair_fades(frames: Iterable[_ParsedFrame]) -> Iterator[_ParsedFrame]:
 
     before = None
     for frame in frames:
-        is_faint = FAINTEST <= frame.stage.shown < CLEAR_OPACITY
+        is_faint = MIN_VISIBLE_OPACITY <= frame.stage.shown < CLEAR_OPACITY
         if is_faint and before and frame.stage.shown < before.stage.shown:
             yield from release()
             yield (before := before.copy_background_to(frame))

@@ -24,7 +24,7 @@ from soundini.scene.outlines import (
 )
 from soundini.scene.parts import FOREGROUND, LIVING, PARTS, total_share
 
-BESIDE = (-25 / 540, -10 / 540)
+IN_FRONT_RAMP = (-25 / 540, -10 / 540)
 """A figure fades in front of a row as its feet's offset below that row grows across this range, in frame heights."""
 SQUARE = np.ones((5, 5), np.uint8)
 
@@ -173,7 +173,7 @@ class Layers:
         height, width = self.picture.shape[:2]
 
         def in_front(feet: np.ndarray | float) -> np.ndarray:
-            return smoothstep(feet - row, *(height * np.array(BESIDE)).tolist())
+            return smoothstep(feet - row, *(height * np.array(IN_FRONT_RAMP)).tolist())
 
         hidden = self._parsed(parts)
         if row > 0 and ((near := in_front(self.foreground.bottom))[1:] < 1).any():

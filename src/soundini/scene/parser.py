@@ -16,7 +16,7 @@ from soundini.scene.parts import PARTS
 FOLDER = "scene"
 WEIGHTS_FILE = "scene.safetensors"
 
-CERTAINTY = 1.1
+LOGIT_SCALE = 1.1
 """Factor on the logits (an inverse temperature). Label smoothing in training leaves the network underconfident."""
 
 _STAGES = ((1, 1), (2, 2), (2, 2), (3, 2), (3, 1), (4, 2), (1, 1))
@@ -83,7 +83,7 @@ class SceneParser(Parser):
     def parse_with_features(self, image: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
         frame = image.transpose(2, 0, 1).astype(np.float32, order="C") / 127.5 - 1
         logits, features = self._network.run(frame)
-        return softmax(CERTAINTY * logits, 0), features
+        return softmax(LOGIT_SCALE * logits, 0), features
 
 
 def _backbone(graph: Graph) -> list[Value]:

@@ -25,7 +25,7 @@ BLANK_DEVIATION = 1.5
 """A frame is blank if the standard deviation of its luminance is below this."""
 NOISE_LEVELS = 5
 """Amplitude of the compression noise in flat areas, in levels."""
-OVERLAY = 0.35
+MAX_OVERLAY_AREA = 0.35
 """Maximum fraction of a frame that logos and captions cover, including their margins."""
 TONES = 9
 """Number of evenly spread grey levels at which the tint of a monochrome film is measured."""
@@ -175,7 +175,7 @@ def find_overlays(light: np.ndarray) -> np.ndarray:
     for frame in np.flatnonzero(np.minimum(levels, 255 - levels) <= BLACK_LEVEL).tolist():
         differs = np.abs(light[frame] - levels[frame]) > NOISE_LEVELS
         mark = cv2.dilate(differs.view(np.uint8), np.ones((3, 3))) > 0
-        if 0 < mark.mean() <= OVERLAY:
+        if 0 < mark.mean() <= MAX_OVERLAY_AREA:
             marks[frame] = mark
     for (frame, mark), step in product(marks.items(), (-1, 1)):
         if not found[frame].any() and _lies_over(light[frame::step][:_MAX_FADE_FRAMES], mark):

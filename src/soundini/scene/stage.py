@@ -11,7 +11,7 @@ import numpy as np
 from soundini.base.resize import shrink
 from soundini.scene.postproduction import WHOLE, Edges, within
 
-FAINTEST = 0.02
+MIN_VISIBLE_OPACITY = 0.02
 """Opacity below which a faded frame shows nothing of the scene."""
 
 
@@ -81,7 +81,7 @@ class Stage:
         return field if self.room == 1 else self._warped(field)
 
     def unfaded(self, image: np.ndarray) -> np.ndarray:
-        if not FAINTEST <= self.shown < 1:
+        if not MIN_VISIBLE_OPACITY <= self.shown < 1:
             return image
         lost = self.veil * (1 - self.shown)
         return cv2.addWeighted(image, 1 / self.shown, image, 0, -lost / self.shown)

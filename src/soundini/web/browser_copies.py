@@ -12,7 +12,7 @@ import numpy as np
 from PIL import Image
 
 from soundini.base.resize import size_within
-from soundini.media.color import COMMON
+from soundini.media.color import COMMON_PIXEL_FORMAT
 from soundini.media.photograph import Photograph
 from soundini.media.sound import load_sound
 from soundini.media.synthetic.sounds import write_wav
@@ -80,7 +80,7 @@ def write_playable_result(video: Path) -> None:
     """Copy an edited video at full size, with its times and sound, if browsers cannot play its pixel format."""
     with Video(video) as reader:
         info = reader.info
-        if info.pixel_format == COMMON:
+        if info.pixel_format == COMMON_PIXEL_FORMAT:
             return
         audio = "source" if info.has_audio else "none"
         copy = video.with_suffix(".view.mp4")

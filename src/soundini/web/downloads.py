@@ -12,7 +12,7 @@ from soundini.base.installed import is_installing
 from soundini.editing.request.default import require_method
 from soundini.editing.request.edit import EditRequest, is_sampled
 from soundini.errors import ModelError, SoundiniError, needing_torch
-from soundini.models.downloading import AddressFailed, Arrived
+from soundini.models.downloading import AddressFailed, DownloadProgress
 from soundini.models.ready import READY_PACK
 from soundini.models.store import OBJECTS, Entry, converted_file, fetched_as
 from soundini.web.limits import MIB, Limits
@@ -128,7 +128,7 @@ class ModelDownload:
         try:
             with closing(fetching(plan_fetch([self._name]))) as events:
                 for event in events:
-                    if isinstance(event, Arrived):
+                    if isinstance(event, DownloadProgress):
                         shares[event.file] = event.have / event.total
                         files = zip(shares.values(), self._downloading, strict=False)
                         arrived = sum(share * entry.expected_bytes for share, entry in files)

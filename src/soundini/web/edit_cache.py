@@ -17,7 +17,7 @@ from soundini.editing.edit import FileEdit
 from soundini.editing.files import preparing_edit
 from soundini.editing.inputs import Reading
 from soundini.editing.masks.requested import edge_settings
-from soundini.editing.replanning import ReadEdit
+from soundini.editing.replanning import ReplannableEdit
 from soundini.editing.request.edit import NO_SOUND, EditRequest, MaskRequest
 from soundini.editing.request.part import FootageKey, key_of
 from soundini.editing.source import open_source
@@ -51,7 +51,7 @@ class PreviewEdit(FileEdit):
         is_approximate: whether a source frame may be replaced by a neighbour that is quicker to decode.
     """
 
-    masks_owner: ReadEdit
+    masks_owner: ReplannableEdit
     small_frames: SmallFrames
     is_approximate: bool = False
 
@@ -68,7 +68,7 @@ class PreviewEdit(FileEdit):
 
     def scaled_to(self, side: int, *, is_approximate: bool) -> PreviewEdit:
         """Return the same edit, downscaled so that the longer side has at most ``side`` pixels."""
-        passes = ReadEdit.shrunk(
+        passes = ReplannableEdit.shrunk(
             self.passes, size_within((self.info.height, self.info.width), side)
         )
         return replace(self, passes=passes, side=side, is_approximate=is_approximate)
@@ -82,7 +82,7 @@ class EditCache:
         self.small_frames = SmallFrames()
         self._footage: dict[FootageKey, Footage] = {}
         self._cut_footage = LruCache[Footage](_CACHE_SIZE)
-        self._masks = LruCache[tuple[FileEdit, ReadEdit]](_CACHE_SIZE)
+        self._masks = LruCache[tuple[FileEdit, ReplannableEdit]](_CACHE_SIZE)
         self._plans = LruCache[PreviewEdit](_CACHE_SIZE)
 
     def covering_key(self, key: FootageKey) -> FootageKey | None:
@@ -149,7 +149,7 @@ class EditCache:
 
     def _make_masks(
         self, request: EditRequest, pack: Pack, *, is_draft: bool
-    ) -> tuple[FileEdit, ReadEdit]:
+    ) -> tuple[FileEdit, ReplannableEdit]:
         with open_source(request) as reader:
             key = key_of(reader, request.start, request.end)
             footage = self.footage(reader.info, key)
@@ -162,10 +162,12 @@ class EditCache:
         edit = finish(preparing_edit(request, pack, reading=reading))
         if footage is None:
             self.add_footage(key, edit.passes[0].footage)
-        return edit, ReadEdit(edit)
+        return edit, ReplannableEdit(edit)
 
 
-def _with_traces(edit: FileEdit, request: EditRequest, traces: Sequence[Trace | None]) -> ReadEdit:
+def _with_traces(
+    edit: FileEdit, request: EditRequest, traces: Sequence[Trace | None]
+) -> ReplannableEdit:
     """Replace the region of each sound that has a tracked object by the mattes of that object."""
     passes = []
     for sound_pass, single, trace in zip(edit.passes, request.each, traces, strict=True):
@@ -177,7 +179,7 @@ def _with_traces(edit: FileEdit, request: EditRequest, traces: Sequence[Trace | 
             )
             sound_pass = replace(sound_pass, region=region)
         passes.append(sound_pass)
-    return ReadEdit(replace(edit, passes=tuple(passes), spools=()))
+    return ReplannableEdit(replace(edit, passes=tuple(passes), spools=()))
 
 
 def _masks_key(form: EditForm, request: EditRequest, *, is_draft: bool) -> Hashable:

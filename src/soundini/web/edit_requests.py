@@ -8,7 +8,7 @@ from pathlib import Path
 
 import numpy as np
 
-from soundini.base.files import write_whole
+from soundini.base.files import write_atomically
 from soundini.base.resize import shrink
 from soundini.config.recipe import Recipe
 from soundini.editing.request.edit import NO_SOUND, SELF, AddedSound, EditRequest, MaskRequest
@@ -154,11 +154,13 @@ def _mask_request(
     if drawn:
         shapes = np.maximum.reduce([shape_mask(kind, text, size) for kind, text in drawn.items()])
         if not painted:  # the shapes apply to the first edited frame
-            write_whole(folder / "mask-0.png", mask_png(shapes))
+            write_atomically(folder / "mask-0.png", mask_png(shapes))
             return MaskRequest(paths=(str(folder / "mask-0.png"),))
         for frame, path in painted.items():
             painted[frame] = folder / f"mask-{frame}.png"
-            write_whole(painted[frame], mask_png(np.maximum(read_mask_image(path, size), shapes)))
+            write_atomically(
+                painted[frame], mask_png(np.maximum(read_mask_image(path, size), shapes))
+            )
     if len(painted) == 1 and not recipe.region.track:
         return MaskRequest(paths=tuple(map(str, painted.values())))
     return MaskRequest(paths=tuple(f"{frame}={painted[frame]}" for frame in sorted(painted)))
@@ -185,5 +187,5 @@ def _resized(path: Path, size: tuple[int, int]) -> Path:
     copy = path.with_name(f"{size[1]}x{size[0]}.png")
     if not copy.is_file():
         mask = read_mask_image(path, (height, width))
-        write_whole(copy, mask_png(shrink(mask, (size[1], size[0]))))
+        write_atomically(copy, mask_png(shrink(mask, (size[1], size[0]))))
     return copy

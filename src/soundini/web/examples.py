@@ -15,7 +15,7 @@ import av
 import numpy as np
 from PIL import Image
 
-from soundini.base.files import write_whole
+from soundini.base.files import write_atomically
 from soundini.config.presets import PIPELINE
 from soundini.errors import MediaError
 from soundini.media.synthetic import FILE, demo_clip
@@ -129,7 +129,7 @@ class Examples:
         with self._writing:
             if not path.exists() and suffix == "jpg":
                 with closing(self._play(_OWNER, _middle_frame_of(form, source))) as frames:
-                    write_whole(path, next(frames)[1])
+                    write_atomically(path, next(frames)[1])
             elif not path.exists():
                 with closing(self._play(_OWNER, form)) as frames:
                     _write_with_layers(source, (Image.open(io.BytesIO(x)) for _, x in frames), path)

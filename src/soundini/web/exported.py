@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 from uuid import UUID
 
-from soundini.base.settings_files import MAX_JSON, read_json
+from soundini.base.settings_files import MAX_JSON_BYTES, read_json
 from soundini.editing.request.edit import MaskRequest
 from soundini.editing.request.paths import resolve_named
 from soundini.media.containers import boxes, read_at
@@ -53,7 +53,7 @@ def recipe_box(recipe: str) -> bytes:
     """Encode a recipe as a box to append to an MP4. Return no bytes if it exceeds the size limit for reading it back."""
     content = _BOX_TYPE + recipe.encode()
     size = 4 + len(content)
-    return b"" if len(content) > MAX_JSON else size.to_bytes(4, "big") + content
+    return b"" if len(content) > MAX_JSON_BYTES else size.to_bytes(4, "big") + content
 
 
 def recipe_inside(path: Path) -> bytes | None:
@@ -64,7 +64,10 @@ def recipe_inside(path: Path) -> bytes | None:
             if offset + size > end:
                 return None
             file.seek(offset + 4)
-            if file.read(len(_BOX_TYPE)) == _BOX_TYPE and size - 4 - len(_BOX_TYPE) <= MAX_JSON:
+            if (
+                file.read(len(_BOX_TYPE)) == _BOX_TYPE
+                and size - 4 - len(_BOX_TYPE) <= MAX_JSON_BYTES
+            ):
                 return file.read(size - 4 - len(_BOX_TYPE))
     return None
 

@@ -19,7 +19,7 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from soundini.base.files import delete_own, rename_over, write_whole
+from soundini.base.files import delete_own, rename_over, write_atomically
 from soundini.base.generators import finish
 from soundini.config.presets import differing, load_preset, setting
 from soundini.config.reading import is_read
@@ -38,7 +38,7 @@ from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo
 from soundini.models.pack import Pack
 from soundini.scene.fine_mattes import FineMattes
-from soundini.scene.footage import Footage, seen_along
+from soundini.scene.footage import Footage, attach_mattes
 from soundini.scene.mattes import KEYFRAME_STEP
 from soundini.scene.parts import PARTS
 from soundini.scene.postproduction import within
@@ -207,7 +207,7 @@ class FramePlayer:
             keyframes = (mask.frame for x in form.each if x.tracks for mask in x.masks)
             if form.at in keyframes and not form.is_described and not any(preview.traces):
                 yield from self._draw_keyframe(form, preview_request(preview.request))
-            write_whole(numbers_file, " ".join(map(str, planned().frames)))
+            write_atomically(numbers_file, " ".join(map(str, planned().frames)))
         frame_numbers = [int(number) for number in numbers_file.read_text().split()]
         start = frame_numbers.index(form.at) if form.at in frame_numbers else 0
         for rows in (range(start, len(frame_numbers), step), range(0, start, step)):
@@ -278,11 +278,11 @@ class FramePlayer:
         """Return the index in ``PARTS`` of each pixel of frame ``at``, ``uint8 [H, W]``. Uncertain pixels get the last index."""
         footage = self.footage(info, key)
         with self._drawing:
-            slate = footage and next((s for s in footage.slates() if s.number == at), None)
+            slate = footage and next((s for s in footage.frame_infos() if s.number == at), None)
             if footage is None or slate is None:
                 return np.full(frame.shape[:2], len(PARTS) - 1, np.uint8)
             source = FineMattes(footage, None) if self._is_fine else footage.mattes
-            (parsed,) = seen_along(source, [frame], [slate])
+            (parsed,) = attach_mattes(source, [frame], [slate])
             layers = parsed.layers()
         shares = [parsed.in_frame(layers.of(name)) for name in PARTS[:-1]]
         return np.argmax([*shares, np.full_like(shares[0], 0.5)], 0).astype(np.uint8)

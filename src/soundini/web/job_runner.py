@@ -23,8 +23,8 @@ from soundini.editing.overview import Overview
 from soundini.editing.request.edit import SELF, EditRequest
 from soundini.errors import ConfigError, MaskError, UnheardError
 from soundini.events import FileDone, FrameDone, MaskMade, StepDone
-from soundini.media.color import COMMON
-from soundini.media.video_info import kept_format
+from soundini.media.color import COMMON_PIXEL_FORMAT
+from soundini.media.video_info import kept_pixel_format
 from soundini.media.writer import VideoWriter
 from soundini.web.browser_copies import PREVIEW_SIDE, as_jpeg, write_playable_result
 from soundini.web.edit_requests import frames_in_scope
@@ -165,7 +165,7 @@ def _position_of(edit: FileEdit, number: int) -> PreviewPosition:
 def _write_source(edit: FileEdit, path: Path) -> None:
     """Write the edited part of the source as an MP4, frame for frame like the result."""
     # Keeping the source's pixel format saves a conversion.
-    pixels = kept_format(edit.info, COMMON)
+    pixels = kept_pixel_format(edit.info, COMMON_PIXEL_FORMAT)
     with VideoWriter(
         path,
         edit.info,

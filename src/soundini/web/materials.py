@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, cast
 
 import numpy as np
 
-from soundini.base.files import write_whole
+from soundini.base.files import write_atomically
 from soundini.editing.edit import FileEdit
 from soundini.errors import ConfigError
 from soundini.models.ready import FOLDER, ready_material
@@ -48,7 +48,7 @@ class MaterialStore:
     def write(self, latents: np.ndarray) -> None:
         data = io.BytesIO()
         np.save(data, latents)
-        write_whole(self.path, data.getvalue())
+        write_atomically(self.path, data.getvalue())
 
 
 def _no_material() -> ConfigError:

@@ -24,7 +24,7 @@ from soundini.media.photograph import open_again
 from soundini.media.video_info import VideoInfo
 from soundini.scene.footage import Footage, footage_reader
 from soundini.scene.masks.objects import (
-    SHORTEST_LOSS,
+    MIN_MISSING_SECONDS,
     Mark,
     following_marks,
     jump_spans,
@@ -99,7 +99,7 @@ class Trace:
         """Report which frames have been tracked, and in which the object is lost. ``share`` is the fraction done."""
         _, first, stop = self.key
         boxes = {n: box for n, box in dict(self.boxes).items() if first <= n < (stop or n + 1)}
-        shortest = SHORTEST_LOSS * self.info.frame_rate
+        shortest = MIN_MISSING_SECONDS * self.info.frame_rate
         lost = _runs([frame for frame, box in boxes.items() if box is None])
         return Following(
             share=share,

@@ -26,7 +26,7 @@ from soundini.editing.request.edit import (
     recipe_of_next_sound,
     way_of,
 )
-from soundini.editing.request.encoder import with_open_encoder
+from soundini.editing.request.encoder import with_auto_encoder
 from soundini.editing.request.part import part_bounds
 from soundini.editing.request.paths import is_mask_file, keyed_path
 from soundini.editing.request.record import Record, dropped_from, read_request
@@ -199,7 +199,7 @@ def _recipe_fields(
     Returns:
         The adapted recipe, the form fields that reproduce it, and the names of the settings that are lost.
     """
-    recipe = with_open_encoder(request["recipe"])
+    recipe = with_auto_encoder(request["recipe"])
     default = SMALL_PACK if recipe.samples_frames and models in WITHOUT_FRAMES else models
     used = request.get("models", default)
     way = way_of(recipe, used)

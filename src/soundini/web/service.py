@@ -55,7 +55,7 @@ from soundini.web.preview_footage import is_slow_to_analyse
 from soundini.web.resolved_form import ResolvedForm
 from soundini.web.result_service import ResultService
 from soundini.web.sound_analysis import analyse_sound, best_stretch
-from soundini.web.stored_samples import has_samples, list_samples
+from soundini.web.stored_samples import has_samples, write_sample_list
 from soundini.web.uploads import ID, Uploads, lock_folder, owner_folder
 from soundini.web.views import Following, Heard, Marks, MatteChoice, PassageView, Price
 from soundini.web.ways import as_preview, with_way, without_silence
@@ -485,7 +485,7 @@ class EditService(ResultService):
         for event in events:
             if isinstance(event, EditDone) and form.is_generated and is_full:
                 estimator.remember_tracked_figures(edit.form)
-                list_samples(job.folder, event.sample_files)
+                write_sample_list(job.folder, event.sample_files)
             if isinstance(event, FileDone) and job.is_uninterrupted:
                 if is_plain:
                     size = edit.edited_frame_count, edit.facts.width * edit.facts.height

@@ -10,16 +10,18 @@ from contextlib import suppress
 from pathlib import Path
 
 from soundini import __version__
-from soundini.base.files import write_whole
+from soundini.base.files import write_atomically
 from soundini.base.settings_files import read_json
 from soundini.web.form import EditForm, update_sounds
 from soundini.web.jobs import SAMPLES, JobQueue
 
 
-def list_samples(job_folder: Path, files: Sequence[Path | None]) -> None:
+def write_sample_list(job_folder: Path, files: Sequence[Path | None]) -> None:
     """Write the list of a take's :attr:`~soundini.events.EditDone.sample_files`, if all were stored."""
     if all(files):
-        write_whole(job_folder / SAMPLES, json.dumps({__version__: [*map(str, files)]}).encode())
+        write_atomically(
+            job_folder / SAMPLES, json.dumps({__version__: [*map(str, files)]}).encode()
+        )
 
 
 def has_samples(queue: JobQueue, owner: str, form: EditForm) -> bool:

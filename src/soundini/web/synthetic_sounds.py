@@ -10,7 +10,7 @@ from typing import Annotated
 
 from pydantic import Field
 
-from soundini.base.files import write_whole
+from soundini.base.files import write_atomically
 from soundini.effects.registry import find_effect
 from soundini.media.synthetic.sounds import write_wav
 from soundini.media.synthetic.synthetic import SYNTHETIC, file_name, sound_of
@@ -48,7 +48,7 @@ def add_synthetic_sound(uploads: Uploads, owner: str, synthesis: Synthesis) -> S
             path = shared_sound(effect, min(seconds, _MAX_SHARED_SECONDS), uploads.root)
         file = uploads.find(owner, uploads.keep(owner, "sound", path.read_bytes(), path.name))
     parameters = Synthesis(effect=effect, seconds=seconds, hits=onsets).model_dump_json()
-    write_whole(file.path.with_name(SYNTHESIS), parameters.encode())
+    write_atomically(file.path.with_name(SYNTHESIS), parameters.encode())
     return file
 
 

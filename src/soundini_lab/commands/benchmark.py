@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING, Annotated
 
 from tyro.conf import Positional, arg
 
-from soundini.base.files import make_folder_of
+from soundini.base.files import make_parent_folder
 from soundini.cli.options import Force
-from soundini.editing.request.own_files import keep_other_files
+from soundini.editing.request.own_files import refuse_foreign_files
 from soundini.errors import ConfigError, SoundiniError
 from soundini_lab.commands.shared import check_page, open_judge
 
@@ -67,13 +67,13 @@ class Benchmark:
         if self.page is not None:
             check_page(self.page, "Markdown", ".md")
         if not self.force:
-            keep_other_files([table, report, *filter(None, [self.page])])
+            refuse_foreign_files([table, report, *filter(None, [self.page])])
         builtin = self.suite == BUILTIN
         path = make_builtin(self.run_folder / BUILTIN) if builtin else Path(self.suite)
         folder = self.data or path.parent
         suite = load_suite(path, folder, self.models)
         network, judge = self._video_network(suite), open_judge()
-        make_folder_of(report)
+        make_parent_folder(report)
         jobs, models = plan_jobs(suite, folder, self.run_folder), ModelCache(only_last=True)
         models.open(jobs[0].request)  # if models cannot be loaded, the whole run fails
         done, failed = [], []
@@ -115,10 +115,10 @@ class Benchmark:
         cases = demo_cases() if self.data is None else davis_cases(self.data)
         real = {} if self.data is None else real_videos(self.data)
         pipe = SoundiniPipeline.from_pretrained().to("auto")
-        make_folder_of(page := self.run_folder / "claims.md")
+        make_parent_folder(page := self.run_folder / "claims.md")
         sheet = check_picture(page.with_suffix(".png"), force=self.force)
         if not self.force:
-            keep_other_files([page])
+            refuse_foreign_files([page])
         pipe.set_progress_bar_config(disable=True)
         examiner = Examiner(pipe, Judge.from_pretrained(), self.run_folder / "edits")
         edits = [(case, name) for case in cases for name in variants_of(case)]

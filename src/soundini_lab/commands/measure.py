@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING, Annotated
 from rich.console import Console
 from tyro.conf import Positional, arg
 
-from soundini.base.files import file_hash, write_whole
+from soundini.base.files import file_hash, write_atomically
 from soundini.base.generators import finish
 from soundini.cli.messages import print_warning
 from soundini.cli.options import Force
 from soundini.editing.request.edit import EditRequest
-from soundini.editing.request.own_files import keep_other_files
+from soundini.editing.request.own_files import refuse_foreign_files
 from soundini.editing.request.paths import sidecar_path
 from soundini.editing.request.record import Record
 from soundini.errors import ConfigError
@@ -47,7 +47,7 @@ class Measure:
 
     def run(self) -> int:
         if self.json is not None and not self.force:
-            keep_other_files([self.json])
+            refuse_foreign_files([self.json])
 
         record = Record.read(self.recipe or sidecar_path(self.video))
         if record is None:
@@ -80,7 +80,7 @@ class Measure:
             contents.append(measures.record() | summaries | {"seams": seams})
         if self.json is not None:
             content = contents[0] | ({"also": contents[1:]} if len(contents) > 1 else {})
-            write_whole(self.json, json.dumps(content, indent=1) + "\n")
+            write_atomically(self.json, json.dumps(content, indent=1) + "\n")
         return 0
 
     def _measure(

@@ -10,7 +10,7 @@ from tyro.conf import Positional, arg
 from soundini.cli.failures import Failures
 from soundini.cli.messages import print_warning
 from soundini.cli.options import Force
-from soundini.editing.request.own_files import keep_other_files
+from soundini.editing.request.own_files import refuse_foreign_files
 from soundini.errors import Message
 from soundini_lab.commands.shared import check_page
 
@@ -40,7 +40,7 @@ class Make:
 
         check_page(self.output, "HTML", ".html")
         if not self.force:
-            keep_other_files([self.output, key_path(self.output)])
+            refuse_foreign_files([self.output, key_path(self.output)])
         folder = self.data or self.suite.parent
         suite = read_suite(self.suite, folder, self.models)
         count = write_study(find_edits(suite, folder, self.run_folder), self.output, self.seed)

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import numpy as np
 
-from soundini.base.files import write_whole
+from soundini.base.files import write_atomically
 from soundini_lab.ear.corpus import Recording, load_recordings
 from soundini_lab.ear.sources import CACHE, OWN, read_sources
 from soundini_lab.runs import short_hash
@@ -48,7 +48,7 @@ def without_copies(recordings: Sequence[Recording], cache: Path) -> list[Recordi
     path = cache / f"copies-{short_hash({'recordings': listed})}.json"
     if not path.exists():
         copies = {*_cut_from_test_uploads(recordings), *_acoustic_copies(recordings)}
-        write_whole(path, json.dumps([each in copies for each in recordings]))
+        write_atomically(path, json.dumps([each in copies for each in recordings]))
     marks = json.loads(path.read_bytes())
     return [each for each, is_copy in zip(recordings, marks, strict=True) if not is_copy]
 

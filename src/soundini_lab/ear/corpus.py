@@ -16,7 +16,7 @@ from soundini.errors import MediaError
 from soundini.sound.hearing.spectra import RATE
 from soundini.sound.hearing.table import read_table
 from soundini_lab.data import SOUND_CLASS, SOUND_SHARES, read_manifest, sides
-from soundini_lab.ear.labels import labels_of, same_picture
+from soundini_lab.ear.labels import labels_of, same_subject
 from soundini_lab.ear.sources import FULL_SCALE, OWN, SYNTHETIC_ORIGIN, Repository, cache_file
 from soundini_lab.recordings import sound_classes
 
@@ -74,7 +74,7 @@ class Recording:
     @cached_property
     def right(self) -> np.ndarray:
         """The correct classes, ``bool [classes]``: those for which an edit shows the same subject as for one of the labels."""
-        return same_picture()[[list(read_table()).index(name) for name in self.labels]].sum(0) > 0
+        return same_subject()[[list(read_table()).index(name) for name in self.labels]].sum(0) > 0
 
     @cached_property
     def levels(self) -> np.ndarray:

@@ -37,7 +37,7 @@ def labels_of(origin: str, path: str, seconds: float, *, is_test: bool) -> tuple
 
 
 @cache
-def same_picture() -> np.ndarray:
+def same_subject() -> np.ndarray:
     """Return which classes share an effect or first phrase, ``bool [classes, classes]``. Confusing those is not an error."""
     shown = [r.phrases[0] if r.effect == SAMPLED else r.effect for r in read_table().values()]
     return np.equal.outer(shown, shown)

@@ -19,7 +19,7 @@ from soundini.sound.hearing.spectra import (
 from soundini.sound.hearing.table import read_table
 from soundini_lab import field
 from soundini_lab.ear.corpus import KIND_CLASS, LEVEL_SAMPLES, Recording
-from soundini_lab.ear.labels import same_picture
+from soundini_lab.ear.labels import same_subject
 
 _FAULTS = {
     field.with_wind: 0.07,
@@ -46,7 +46,7 @@ class Mixtures:
 
     def __init__(self, recordings: Sequence[Recording], voiced: float = 0.1) -> None:
         self.recordings, self._voiced = recordings, voiced
-        classes, subjects = list(read_table()), same_picture().argmax(1)
+        classes, subjects = list(read_table()), same_subject().argmax(1)
         names = [
             each.labels[0] if each.labels else classes[each.logits.argmax()] for each in recordings
         ]

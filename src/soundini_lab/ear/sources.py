@@ -18,7 +18,7 @@ import av
 import numpy as np
 import torch
 
-from soundini.base.files import write_whole
+from soundini.base.files import write_atomically
 from soundini.errors import ConfigError, MediaError
 from soundini.media.sound import resample
 from soundini.media.synthetic.synthetic import SYNTHETIC
@@ -208,5 +208,5 @@ def _write_cache(recordings: Iterable[NamedWaveform], teacher: Teacher, path: Pa
     np.save(path.with_suffix(".npy"), np.concatenate([np.zeros(0, np.int16), *samples]))
     lengths = np.array([len(each) for each in samples], int)
     np.savez(stream := io.BytesIO(), names=names, lengths=lengths, features=features, logits=logits)
-    write_whole(path, stream.getvalue())
+    write_atomically(path, stream.getvalue())
     return len(names)

@@ -9,7 +9,7 @@ import torch.nn.functional as F
 from torch import Tensor
 from torch.utils.data import DataLoader, Dataset
 
-from soundini.models.compute import multiplies_bfloat16
+from soundini.models.compute import has_native_bfloat16
 from soundini_lab.ear.mixtures import Mixtures
 from soundini_lab.ear.network import EarNetwork
 from soundini_lab.ear.teacher import Teacher, TeacherOutputs
@@ -66,7 +66,7 @@ class DistillationBatches(Dataset[tuple[Tensor, Tensor, TeacherOutputs]]):
 
 def bfloat16_autocast() -> torch.autocast:
     """Compute in bfloat16 if the processor has instructions for it."""
-    return torch.autocast("cpu", torch.bfloat16, enabled=multiplies_bfloat16(torch.device("cpu")))
+    return torch.autocast("cpu", torch.bfloat16, enabled=has_native_bfloat16(torch.device("cpu")))
 
 
 def distil(

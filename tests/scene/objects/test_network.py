@@ -129,7 +129,7 @@ def test_bfloat16_is_used_only_where_it_is_faster(
 ):
     found = {"cpu_name": name, "amx_bf16": has_amx}
     monkeypatch.setattr(torch.cpu, "get_capabilities", lambda: found, raising=False)
-    monkeypatch.setattr(network, "multiplies_bfloat16", lambda _: True)
+    monkeypatch.setattr(network, "has_native_bfloat16", lambda _: True)
     assert network._prefers_bfloat16(torch.device(device)) == is_preferred
 
 

@@ -55,7 +55,7 @@ def migrate_job(record: Raw, dropped: list[str]) -> Raw:
     return job | {"weights": {}, "versions": {}, "is_restarted": record.get("state") != "done"}
 
 
-def as_meant_then(recipe: Recipe, begun: Recipe, versions: dict[str, str]) -> Recipe:
+def as_old_release_read(recipe: Recipe, begun: Recipe, versions: dict[str, str]) -> Recipe:
     """Interpret the recipe of a batch's row as the release that started its job did.
 
     Up to format 4, giving ``window.stride`` did not set ``window.rate`` to 0.

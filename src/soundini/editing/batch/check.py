@@ -26,8 +26,8 @@ from soundini.editing.request.default import DEFAULT, require_method
 from soundini.editing.request.edit import EditRequest
 from soundini.editing.request.mattes import with_mattes
 from soundini.editing.request.outputs import check_outputs
-from soundini.editing.request.own_files import keep_other_files
-from soundini.editing.request.part import keep_earlier_layer
+from soundini.editing.request.own_files import refuse_foreign_files
+from soundini.editing.request.part import check_layer_folder
 from soundini.editing.request.paths import is_record_of, sidecar_path
 from soundini.editing.request.record import MATTES, Record, follower_versions, hash_inputs
 from soundini.editing.source import open_source
@@ -145,8 +145,8 @@ class RowChecker:
             check_outputs(row.edit, new_folder=True)
             row = replace(row, forecast=self._forecast(row.edit))
             if not force:
-                keep_other_files(row.edit.written)
-                keep_earlier_layer(row.edit, open_source)
+                refuse_foreign_files(row.edit.written)
+                check_layer_folder(row.edit, open_source)
             return row
         except SoundiniError as error:
             return replace(row, problem=error.message)

@@ -14,7 +14,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path, PurePath, PurePosixPath, PureWindowsPath
 from typing import Any
 
-from soundini.base.files import PartialFile, delete_own, home_folder, write_whole, writing
+from soundini.base.files import PartialFile, delete_own, home_folder, write_atomically, writing
 from soundini.editing.request.edit import EditRequest
 from soundini.editing.request.paths import find_named, resolve_named, sidecar_path, spelled_on_disk
 from soundini.errors import ConfigError, MediaError, Option, SoundiniError, message_of
@@ -270,7 +270,7 @@ class RemotePlace(Place):
                         self._files.rm_file(partial)
                     raise
                 self._files.invalidate_cache()
-                write_whole(self._version_file(path), self._remote_version(path))
+                write_atomically(self._version_file(path), self._remote_version(path))
 
     def _rename(self, old: str, new: str) -> None:
         """Rename a remote file, and replace the one that has the new name.
@@ -298,7 +298,7 @@ class RemotePlace(Place):
         with PartialFile(path) as file:
             self._files.get_file(self._remote(path), str(file.partial))
             file.commit()
-        write_whole(self._version_file(path), version)
+        write_atomically(self._version_file(path), version)
 
     def _remote_version(self, path: Path) -> str:
         """Return a text that changes when the remote file changes."""

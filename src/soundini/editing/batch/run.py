@@ -8,7 +8,7 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 
-from soundini.base.files import make_folder_of, open_to_append, sync_folder, writing
+from soundini.base.files import make_parent_folder, open_to_append, sync_folder, writing
 from soundini.base.generators import map_events
 from soundini.config.migration.records import FORMAT, dropped_notes
 from soundini.editing.batch.check import RowChecker, find_clashes, job_of
@@ -90,7 +90,7 @@ def edit_row(
     """
     try:
         refuse_links(request.output, place.root)  # recheck: the first check may be old
-        make_folder_of(request.output)
+        make_parent_folder(request.output)
         place.fetch_inputs(request)
         folder = job_of(request.output, jobs)
         _delete_job_if(folder, "done")  # the check found its result outdated
@@ -123,7 +123,7 @@ class Manifest:
         self._place = place
         refuse_links(path, place.root)
         place.fetch(path, missing_ok=True)
-        make_folder_of(path)
+        make_parent_folder(path)
         with writing(path), path.open("ab+") as file:
             file.seek(0)
             file.truncate(sum(len(line) for line in file if line.endswith(b"\n")))

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from soundini.base.files import file_hash, files_in
 from soundini.editing.request.edit import EditRequest
-from soundini.editing.request.own_files import keep_other_files
+from soundini.editing.request.own_files import refuse_foreign_files
 from soundini.editing.request.paths import find_named
 from soundini.errors import ConfigError, MediaError, Message, Option
 
@@ -81,7 +81,7 @@ class Moves:
         changed = request.with_paths(moved)
         try:
             if changed.written != request.written:
-                keep_other_files(changed.written)
+                refuse_foreign_files(changed.written)
         except ConfigError:
             return changed.model_copy(update={"output": request.output, "layer": request.layer})
         return changed

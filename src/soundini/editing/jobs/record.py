@@ -7,7 +7,7 @@ from typing import Any, Literal
 from pydantic import BaseModel, ConfigDict, Field, field_validator
 
 from soundini.base.settings_files import read_json
-from soundini.config.migration.edits import as_meant_then
+from soundini.config.migration.edits import as_old_release_read
 from soundini.config.migration.records import FORMAT, migrate, refuse_newer, write_record
 from soundini.editing.edit import FileEdit
 from soundini.editing.models import weight_hashes
@@ -84,7 +84,7 @@ class JobRecord(BaseModel):
         pack = pack.with_sound_encoder(self.request.recipe.joint.sound_encoder)
         changed = changed_names(self.weights, weight_hashes(pack, *request.recipes))
         pairs = zip(request.recipes, self.request.recipes, strict=True)
-        meant = [as_meant_then(asked, recorded, self.versions) for asked, recorded in pairs]
+        meant = [as_old_release_read(asked, recorded, self.versions) for asked, recorded in pairs]
         return (
             request.with_recipes(meant).is_same(self.request)
             and all(pack.is_shipped(name) for name in changed)

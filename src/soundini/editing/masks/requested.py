@@ -19,7 +19,7 @@ from soundini.editing.request.edit import MaskRequest
 from soundini.editing.request.paths import keyed_path
 from soundini.errors import MaskError, Message, Option
 from soundini.events import MaskMade
-from soundini.scene.footage import seen_along, seen_roughly
+from soundini.scene.footage import attach_mattes, coarse_stand_ins
 from soundini.scene.masks.clip import ClipToMask, NothingFoundError
 from soundini.scene.masks.kept import KeptMatte
 from soundini.scene.masks.objects import following_marks, parse_marks
@@ -164,7 +164,7 @@ class MaskMaker:
     def is_approximate(self, request: MaskRequest, by_frame: Sequence[str]) -> bool:
         """Return whether :meth:`making` gives rough masks."""
         is_film = self.allows_rough and not self.clip.reader.read(FLOW_SIDE).is_still
-        return is_film and can_sketch(request, self.recipe.region, by_frame)
+        return is_film and rough_masks_suffice(request, self.recipe.region, by_frame)
 
     def spooling(self, masks: Iterable[np.ndarray]) -> Spooling:
         spool = MaskSpool()
@@ -259,9 +259,9 @@ class MaskMaker:
             if is_shown and any(map(shows_ground, {request.region or "", *by_frame})):
                 footage = yield from clip.segment_ground(self.recipe)
             if option == "object" and self.is_approximate(request, by_frame):
-                analysed = seen_roughly(footage)
+                analysed = coarse_stand_ins(footage)
             else:
-                analysed = seen_along(footage.mattes, clip.pictures(), footage.slates())
+                analysed = attach_mattes(footage.mattes, clip.pictures(), footage.frame_infos())
             masks = named_masks(request.region or "", analysed, by_frame=by_frame)
         if not footage.is_still:
             return masks
@@ -415,7 +415,9 @@ def _check_single_region(request: MaskRequest) -> None:
         )
 
 
-def can_sketch(request: MaskRequest, region: RegionConfig, by_frame: Sequence[str] = ()) -> bool:
+def rough_masks_suffice(
+    request: MaskRequest, region: RegionConfig, by_frame: Sequence[str] = ()
+) -> bool:
     """Return whether rough masks suffice for planning: the region is named scenery, without figures or a modified edge."""
     if not (names := request.region):
         return False

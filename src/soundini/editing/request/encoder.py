@@ -23,7 +23,7 @@ def with_encoder(request: EditRequest, loaded: str) -> EditRequest:
     )
 
 
-def with_open_encoder(recipe: Recipe) -> Recipe:
+def with_auto_encoder(recipe: Recipe) -> Recipe:
     """Reset an automatically chosen encoder to ``auto``, so that it is not carried over to other models as a user's choice."""
     if recipe.samples_frames and recipe.joint.sound_encoder == SOUND_HEAD:
         return recipe.replace(joint__sound_encoder="auto")

@@ -26,7 +26,7 @@ _SIGNATURES = re.compile(
 )
 
 
-def keep_other_files(paths: Sequence[Path], inputs: Iterable[Path] = ()) -> None:
+def refuse_foreign_files(paths: Sequence[Path], inputs: Iterable[Path] = ()) -> None:
     """Refuse to replace a file that soundini did not write. Empty files may be replaced.
 
     Args:

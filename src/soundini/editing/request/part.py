@@ -55,7 +55,7 @@ def part_frames(reader: Video, start: str | None, end: str | None) -> range:
     return range(len(reader))[slice(*part_bounds(reader, start, end))]
 
 
-def keep_earlier_layer(request: EditRequest, open_source: Callable[[EditRequest], Video]) -> None:
+def check_layer_folder(request: EditRequest, open_source: Callable[[EditRequest], Video]) -> None:
     """Raise an error if the layer's output folder already holds images of frames outside the part."""
     if request.layer is not None and request.layer.is_dir():
         check_folder(request.layer, request.inputs)

@@ -13,7 +13,7 @@ from typing import Any
 from pydantic import BaseModel, ValidationError
 
 from soundini import __version__
-from soundini.base.files import check_target, file_hash, files_in, write_whole
+from soundini.base.files import check_target, file_hash, files_in, write_atomically
 from soundini.base.installed import can_run_network
 from soundini.base.settings_files import read_json
 from soundini.config.migration.records import FORMAT, Migrated, migrate, refuse_newer
@@ -123,7 +123,7 @@ class Record(BaseModel):
         content["ways"] = self.request.ways
         content["request"] = change_paths(content["request"], relative)
         content["inputs"] = {relative(name): digest for name, digest in self.inputs.items()}
-        write_whole(path, json.dumps(content, indent=1) + "\n", token)
+        write_atomically(path, json.dumps(content, indent=1) + "\n", token)
         return path
 
     @property
@@ -151,7 +151,7 @@ class Record(BaseModel):
             copy = request.output.with_suffix(f".mask-{sha256[:8]}.png")
             if not copy.is_file() or copy.read_bytes() != carried[sha256]:
                 check_target(copy, request.inputs)
-                write_whole(copy, carried[sha256])
+                write_atomically(copy, carried[sha256])
             return str(copy)
 
         return request.model_copy(update={"mask": request.mask.with_paths(unpacked)})

@@ -18,7 +18,7 @@ from soundini.editing.request.edit import (
     EditRequest,
     preset_for,
 )
-from soundini.editing.request.encoder import with_open_encoder
+from soundini.editing.request.encoder import with_auto_encoder
 from soundini.editing.request.unread import without_unread
 from soundini.models.advice import SURROUNDINGS
 from soundini.models.config import EMBEDDED
@@ -124,7 +124,7 @@ def carried_over(
         preset: the new preset. By default ``quality`` stays, and any other preset becomes the new models' default.
         with_sampling: whether changed sampling settings are kept. The text prompt is always kept.
     """
-    name, changes = recipe.preset, changes_of(with_open_encoder(recipe), old)
+    name, changes = recipe.preset, changes_of(with_auto_encoder(recipe), old)
     if recipe.samples_frames:
         changes = dict(item for item in changes.items() if item != _UNCHUNKED)
     changes["region.explicit_feather"] = recipe.region.explicit_feather

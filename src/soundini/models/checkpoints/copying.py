@@ -10,7 +10,7 @@ from pathlib import Path
 from safetensors import safe_open
 from safetensors.numpy import save
 
-from soundini.base.files import file_hash, make_folder_of, write_whole
+from soundini.base.files import file_hash, make_parent_folder, write_atomically
 from soundini.models.store import SOURCE_SUFFIX, converted_file, entries, mismatch
 
 
@@ -34,8 +34,8 @@ class Imported:
 
 
 def write_json(path: Path, content: object) -> None:
-    make_folder_of(path)
-    write_whole(path, json.dumps(content, indent=2) + "\n")
+    make_parent_folder(path)
+    write_atomically(path, json.dumps(content, indent=2) + "\n")
 
 
 def copy_published(path: Path) -> Imported | None:
@@ -45,8 +45,8 @@ def copy_published(path: Path) -> Imported | None:
             with safe_open(path, "np") as file:
                 names = file.keys()
                 kept = {n: file.get_tensor(n) for n in names if n.startswith(entry.copied)}
-            make_folder_of(target := converted_file(entry.name))
-            write_whole(target, save(kept))
+            make_parent_folder(target := converted_file(entry.name))
+            write_atomically(target, save(kept))
             parameters = sum(value.size for value in kept.values())
             result = Imported(entry.name, target, path, file_hash(path), len(kept), parameters)
             result.write()

@@ -14,14 +14,14 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from soundini.base.files import delete_own, home_folder, make_folder_of, take_lock, write_error
+from soundini.base.files import delete_own, home_folder, make_parent_folder, take_lock, write_error
 from soundini.errors import ConfigError, Message, ModelError, Option
 from soundini.models import store
 from soundini.models.checkpoints.copying import Imported, copy_published
 from soundini.models.downloading import (
     AddressError,
     AddressFailed,
-    Arrived,
+    DownloadProgress,
     UnreachableError,
     download,
     downloaded_bytes,
@@ -82,7 +82,7 @@ class FetchPlan:
         return [need for need in self.needs if need.state != "ready"]
 
 
-FetchEvent = Arrived | AddressFailed | Imported
+FetchEvent = DownloadProgress | AddressFailed | Imported
 
 
 def plan_fetch(names: Sequence[str], *, sound_encoder: str | None = None) -> FetchPlan:
@@ -129,7 +129,7 @@ def fetching(plan: FetchPlan, *, offline: bool = False) -> Generator[FetchEvent]
 
 def _wait_for_lock(folder: Path, plan: FetchPlan) -> Generator[FetchEvent, None, FileLock]:
     """Lock the downloads folder. While another process holds the lock, yield the progress of that process's download."""
-    make_folder_of(folder / ".lock")
+    make_parent_folder(folder / ".lock")
     busy = Message("another soundini is downloading; waiting for it")
     entries = [need.entry for need in plan.open_needs or plan.needs]
     is_first = True
@@ -143,7 +143,7 @@ def _wait_for_lock(folder: Path, plan: FetchPlan) -> Generator[FetchEvent, None,
             yield AddressFailed(entries[0], str(folder), str(busy))
         is_first = False
         entry = next((x for x in entries if status_of(x).state == "missing"), entries[-1])
-        yield Arrived(entry.file, downloaded_bytes(), entry.expected_bytes)
+        yield DownloadProgress(entry.file, downloaded_bytes(), entry.expected_bytes)
 
 
 def _obtain(entry: Entry, *, offline: bool) -> Generator[FetchEvent, None, bool]:
@@ -151,7 +151,7 @@ def _obtain(entry: Entry, *, offline: bool) -> Generator[FetchEvent, None, bool]
     if status_of(entry).state == "ready":  # another process fetched it while we waited
         return True
     for path, source in downloads(entry):
-        if not mismatch(path, source, entry.least_bytes(source)):
+        if not mismatch(path, source, entry.min_bytes(source)):
             yield _install(path, entry)
             return True
     if offline:

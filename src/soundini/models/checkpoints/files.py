@@ -9,7 +9,7 @@ from safetensors import SafetensorError, safe_open
 from safetensors.torch import save_file
 from torch import Tensor
 
-from soundini.base.files import PartialFile, make_folder_of, writing
+from soundini.base.files import PartialFile, make_parent_folder, writing
 from soundini.base.seeds import stable_seed
 from soundini.errors import ModelError
 from soundini.models.state_files import named_tensors, read_stored
@@ -71,7 +71,7 @@ def write_safetensors(
     path: Path, state: Mapping[str, Tensor], notes: Mapping[str, str] | None = None, token: str = ""
 ) -> Path:
     """Write tensors and metadata atomically, and create the folder. For ``token``, see :class:`PartialFile`."""
-    make_folder_of(path)
+    make_parent_folder(path)
     with PartialFile(path, token) as target:
         with writing(path):
             tensors = {key: value.detach().contiguous() for key, value in state.items()}

@@ -12,7 +12,7 @@ from typing import Any
 import torch
 from torch import Tensor, nn
 
-from soundini.base.installed import fitting_library
+from soundini.base.installed import transformers_version_errors
 from soundini.errors import ModelError
 from soundini.models.checkpoints.files import (
     Layout,
@@ -342,7 +342,7 @@ def _object_network() -> nn.Module:
 
 def _parser_backbone() -> nn.Module:
     """Build DINOv2, to validate custom weights or generate random ones. The published weights are only copied."""
-    with fitting_library():
+    with transformers_version_errors():
         # Importing from the top-level package would make the type checker read all of its models.
         from transformers.models.dinov2.configuration_dinov2 import Dinov2Config
         from transformers.models.dinov2.modeling_dinov2 import Dinov2Model

@@ -11,7 +11,7 @@ from soundini.models.compute import cast_matrices_to_bfloat16
 from soundini.models.joint.clip import GELU_SLOPE, HEAD_WIDTH
 
 
-class RoundedTower(nn.Module):
+class Bfloat16Tower(nn.Module):
     """An image tower whose matrices are multiplied in bfloat16. Its layer norms and residual stream stay in float32.
 
     Args:

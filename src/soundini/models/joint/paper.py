@@ -26,7 +26,7 @@ from soundini.models.joint.clip import (
     count_layers,
     image_tower,
 )
-from soundini.models.joint.image_tower import RoundedTower, encode_small
+from soundini.models.joint.image_tower import Bfloat16Tower, encode_small
 from soundini.models.joint.spectrogram import PAPER_FRONT_END, FrontEnd, sliding_windows
 from soundini.models.state_files import load_weights, loading, naming, read_state, without_weights
 from soundini.models.store import weights_hash
@@ -100,11 +100,11 @@ class ClipTowers(nn.Module):
 
     @cached_property
     @torch.inference_mode(False)
-    def rounded(self) -> RoundedTower:
+    def rounded(self) -> Bfloat16Tower:
         """The image tower in bfloat16, on a CPU."""
         reloads = self._reloads_towers
         tower = self._read(image_tower, "visual.") if reloads else deepcopy(self.network.visual)
-        return RoundedTower(tower, self.image_size, self.mean, self.std)
+        return Bfloat16Tower(tower, self.image_size, self.mean, self.std)
 
     @torch.no_grad()
     def embed_text(self, texts: Sequence[str]) -> Tensor:

@@ -79,7 +79,7 @@ def is_prior(name: str | Path) -> bool:
     return (Path(name) / "vae").is_dir()
 
 
-def with_own_prior(
+def with_user_prior(
     encoders: Encoders, name: str, device: torch.device, dtype: torch.dtype | None
 ) -> ModelPack:
     """Combine encoders with a third-party prior. The resulting pack takes the prior's name.

@@ -20,7 +20,7 @@ from soundini.rendering.compositing.film import in_tones, keeps_tones
 from soundini.rendering.compositing.stream import Frame, Stream
 from soundini.rendering.cues.sheet import Cues
 from soundini.scene.footage import Seen
-from soundini.scene.stage import FAINTEST, Stage
+from soundini.scene.stage import MIN_VISIBLE_OPACITY, Stage
 from soundini.scene.stock import CameraLook
 
 _MOVED_DETAIL = 1.5  # change of fine detail, in grey levels, at which a pixel is treated as moved
@@ -147,7 +147,7 @@ def composited(
             continue
         frame, row = replace(waiting.popleft(), mask=item.mask), next(rows)
         stage = replace(frame.seen.stage, roll=0.0, room=1.0)  # whole frames are not levelled
-        if item.edited is item.source or stage.shown < FAINTEST:
+        if item.edited is item.source or stage.shown < MIN_VISIBLE_OPACITY:
             yield frame
             continue
         filmed = stage.inside(item.seen.picture) if is_filmed else None

@@ -29,7 +29,7 @@ _OVERLAP = 0.25
 """Lag of a receding edit behind the next one, as a fraction of its area, so that no bare ground shows between them."""
 
 
-def behind_front(
+def between_fronts(
     frame: Frame, spread: float, displaced: float, *, descends: bool, foams: bool = False
 ) -> Frame:
     """Show only the part of an edit between two fronts: one that reveals it, and one that removes it.
@@ -90,7 +90,7 @@ def faded(frame: Frame, share: float) -> Frame:
 
 def risen(frame: Frame, share: float, *, foams: bool = False) -> Frame:
     """Wipe an edit in from the bottom, so that only the fraction ``share`` of it is visible."""
-    return behind_front(frame, share, 0, descends=False, foams=foams)
+    return between_fronts(frame, share, 0, descends=False, foams=foams)
 
 
 def _arrival_order(image: np.ndarray, *, descends: bool, is_water: bool) -> np.ndarray:

@@ -16,7 +16,7 @@ from soundini.kit.music import NEVER_SECONDS, Music
 from soundini.media.loudness import full_level, strongest
 from soundini.media.meter import Level
 from soundini.sound.track.align import CLEAR_BEAT, AlignedSound
-from soundini.sound.track.onsets import FLASH_GAP, least_strength
+from soundini.sound.track.onsets import FLASH_GAP, minimum_strength
 from soundini.sound.track.piece import Piece
 
 ON_BEAT_SECONDS = 0.07  # maximum offset at which a kick and a beat are merged into one onset
@@ -66,7 +66,9 @@ def music_along(
         "bar_before": _number_by_time(bars)[bar - 1],
         "phase": phase,
         "clarity": clarity,
-        "energy": np.maximum(np.interp(loudness, ENERGY_RANGE_DB, (0, 1)), least_strength(driver)),
+        "energy": np.maximum(
+            np.interp(loudness, ENERGY_RANGE_DB, (0, 1)), minimum_strength(driver)
+        ),
         "build": np.clip(
             1 - (np.array([*piece.drops, np.inf])[drop] - middles) / BUILD_SECONDS, 0, 1
         ),

@@ -13,7 +13,7 @@ from soundini.config.recipe import Recipe
 from soundini.kit.effect import Effect
 from soundini.rendering.cues.music import music_onsets
 from soundini.sound.track.align import UNSEEN, AlignedSound
-from soundini.sound.track.onsets import FULL_AFTER, PAUSE, effect_onsets, without_flicker
+from soundini.sound.track.onsets import ONSET_RISE_SECONDS, PAUSE, effect_onsets, without_flicker
 
 
 def onsets_along(
@@ -28,7 +28,7 @@ def onsets_along(
     if any(effect.strikes for effect in effects):
         onsets = effect_onsets(driver, starts, effects, recipe).clip(0)
         # If the sound is audible before its first onset, effects begin with an onset in the first frame.
-        is_early = starts < min([FULL_AFTER, *onsets[:1] - FULL_AFTER])
+        is_early = starts < min([ONSET_RISE_SECONDS, *onsets[:1] - ONSET_RISE_SECONDS])
         if driver.given_times is None and (driver.strength()[1][is_early] >= UNSEEN).any():
             onsets = np.array([0.0, *onsets])
     elif any("music" in effect.needs for effect in effects):
@@ -56,7 +56,9 @@ def fades_along(
     opacity = np.zeros(len(times))
     for begin, end in driver.during:
         fade = min(max(driver.config.transition, SAME_TIME), (end - begin) / 3)
-        has_begun = ends > onsets[onsets >= begin - FULL_AFTER].min(initial=np.inf) + SAME_TIME
+        has_begun = (
+            ends > onsets[onsets >= begin - ONSET_RISE_SECONDS].min(initial=np.inf) + SAME_TIME
+        )
         fade_in = np.maximum((driver.times - begin) / fade, has_begun)
         opacity = np.maximum(opacity, np.minimum(fade_in, (end - driver.times) / fade).clip(0, 1))
     if not recipe.effect.limit_flashes:

@@ -111,15 +111,15 @@ class Cues:
     def stage(self, row: int) -> Stage:
         return Stage.of(self.stages[row])
 
-    def slates(self, is_wanted: Sequence[bool]) -> list[FrameInfo]:
-        """Return a ``FrameInfo`` for each frame, as input for :func:`soundini.scene.footage.seen_along`."""
+    def frame_infos(self, is_wanted: Sequence[bool]) -> list[FrameInfo]:
+        """Return a ``FrameInfo`` for each frame, as input for :func:`soundini.scene.footage.attach_mattes`."""
         rows = zip(self.frames.tolist(), self.shots.tolist(), self.hidden.tolist(), strict=True)
         return [
             FrameInfo(frame, shot, self.stage(row), is_hidden, is_wanted[row])
             for row, (frame, shot, is_hidden) in enumerate(rows)
         ]
 
-    def standstills(self, is_masked: Sequence[bool]) -> Iterator[Message]:
+    def freeze_warnings(self, is_masked: Sequence[bool]) -> Iterator[Message]:
         """Yield a warning if the effects freeze because an edited frame of the video has a long duration."""
         # A short sound can be over by the middle of a long frame, where its strength is taken.
         is_heard = self.strength > 0 if self.strength.any() else True

@@ -13,9 +13,9 @@ MIN_FRAMES = 12  # minimum number of frames for a correlation
 MIN_STRENGTH_RANGE = 0.15  # a steadier sound gives nothing to correlate with
 
 
-def change_in(source: np.ndarray, edited: np.ndarray, mask: np.ndarray) -> float:
+def mean_change_in_mask(source: np.ndarray, edited: np.ndarray, mask: np.ndarray) -> float:
     """Return the mean absolute change of a frame inside a mask, in grey levels."""
-    return mean_size(change_of(source, edited), measured(mask))
+    return mean_absolute_change(change_of(source, edited), measured(mask))
 
 
 def change_of(source: np.ndarray, edited: np.ndarray) -> np.ndarray:
@@ -30,7 +30,7 @@ def measured(image: np.ndarray) -> np.ndarray:
     return cv2.resize(rows, size, interpolation=cv2.INTER_NEAREST)
 
 
-def mean_size(change: np.ndarray, weight: np.ndarray) -> float:
+def mean_absolute_change(change: np.ndarray, weight: np.ndarray) -> float:
     """Return the weighted mean absolute value of a difference image, or 0 if all weights are 0."""
     total = float(weight.sum())
     if total == 0:

@@ -31,7 +31,7 @@ from soundini.rendering.cues.sheet import Cues
 from soundini.rendering.drawing.flash_guard import FlashGuard
 from soundini.rendering.placement.placement import Placements
 from soundini.scene.footage import Seen
-from soundini.scene.stage import FAINTEST, Stage
+from soundini.scene.stage import MIN_VISIBLE_OPACITY, Stage
 
 MIN_VISIBLE_AMOUNT = 0.02
 DARKENING_OPACITY_POWER = 0.3  # exponent on ``effect.amount`` for the opacity of darkening effects
@@ -147,7 +147,9 @@ class Drawing:
 
     def _prepare(self, cues: Cues, frame: Frame, row: int) -> Callable[[], Frame]:
         """Read the state that only the main thread may access, and return a function that draws the frame in any thread."""
-        if not (cues.strength[row] and cues.stage(row).shown >= FAINTEST and frame.mask.max()):
+        if not (
+            cues.strength[row] and cues.stage(row).shown >= MIN_VISIBLE_OPACITY and frame.mask.max()
+        ):
             return lambda: frame
         layout = cues.layouts[row] if cues.layouts else None
         placement = self.placements and self.placements.of_frame(int(cues.frames[row]))

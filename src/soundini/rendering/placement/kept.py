@@ -17,7 +17,7 @@ from soundini.scene.layers import SQUARE
 from soundini.scene.masks.kept import KeptMatte
 from soundini.scene.overlay import Overlay
 from soundini.scene.parts import FOREGROUND, total_share
-from soundini.scene.postproduction import OVERLAY
+from soundini.scene.postproduction import MAX_OVERLAY_AREA
 from soundini.scene.shot import ShotFootage
 
 _WORKING_SIDE = 320  # longer side in pixels at which mattes are compared
@@ -105,7 +105,7 @@ class KeptInShot:
             is_fixed &= np.any([total(np.abs(x - alpha) > _ALPHA_NOISE) == 0 for x in others], 0)
         # If the camera stands still, a stone that the user clicked stays in its place just as a logo does.
         camera_moves = np.ptp(self.shot.moved, axis=0).max() > _MIN_CAMERA_MOVE
-        may_be_overlay = matte.way != "parts" and alpha.mean() <= OVERLAY
+        may_be_overlay = matte.way != "parts" and alpha.mean() <= MAX_OVERLAY_AREA
         is_overlay = is_fixed & may_be_overlay & (is_band | (matte.way == "file" or camera_moves))
         return np.array([is_fixed, is_overlay], np.float32)[:, labels.astype(np.intp)]
 

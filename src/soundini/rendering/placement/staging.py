@@ -28,7 +28,7 @@ Part = Literal["ground", "sky", ""]
 WORLD = "world"  # name of the region that replaces everything but the subject, in any framing
 ROOM = 0.2
 """Minimum fraction of the frame for a ground or a wall to carry an effect. A sky needs less, because it also lights the land."""
-SCRAP = 0.035  # scene parts smaller than this fraction of the frame are ignored
+MIN_PART_AREA = 0.035  # scene parts smaller than this fraction of the frame are ignored
 _ABOVE_HORIZON = {"ground": 0.42, "sky": 0.84}
 """Fraction of a portrait's new background that lies above the horizon, for an effect on the ground or in the sky."""
 _HORIZON_RANGES = {"ground": (0.2, 0.5), "sky": (0.55, 0.84)}  # rows, in frame heights
@@ -153,11 +153,13 @@ def _needed_part(parts: Sequence[str]) -> Part:
 def _choose_region(framing: Framing, look: Look) -> str:
     """Choose the first suitable part that is large enough. The ground includes its water, but nothing grows on a lake."""
     suited = [*takewhile(BACKGROUND.__ne__, look.parts)]
-    has_lake = "water" not in suited and framing.share("water") > SCRAP and not blazes(look)
+    has_lake = "water" not in suited and framing.share("water") > MIN_PART_AREA and not blazes(look)
     grounds = [("ground",), GROUND] if has_lake else [GROUND]
     regions = [each for part in suited for each in (grounds if part == "ground" else [(part,)])]
     for parts in regions:
-        if framing.share(*parts) > (SCRAP if blazes(look) else _needed_share(framing, parts)):
+        if framing.share(*parts) > (
+            MIN_PART_AREA if blazes(look) else _needed_share(framing, parts)
+        ):
             return ",".join(parts)
     return BACKGROUND
 

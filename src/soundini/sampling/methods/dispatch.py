@@ -3,7 +3,7 @@
 from soundini.config.presets import differing, load_preset
 from soundini.config.recipe import Recipe
 from soundini.config.section import with_values
-from soundini.models.advice import FOR_LATENTS
+from soundini.models.advice import LATENT_SETTINGS
 from soundini.models.packs.pack import ModelPack
 from soundini.sampling.methods.baselines import METHODS
 from soundini.sampling.methods.method import SOUNDINI, Method
@@ -16,7 +16,7 @@ def applied(recipe: Recipe, pack: ModelPack) -> Recipe:
     """
     if pack.denoiser.is_latent and pack.advice is None:
         changed = differing(recipe, load_preset(recipe.preset))
-        recipe = with_values(recipe, {n: v for n, v in FOR_LATENTS.items() if n not in changed})
+        recipe = with_values(recipe, {n: v for n, v in LATENT_SETTINGS.items() if n not in changed})
     return method_of(recipe).settings(recipe)
 
 

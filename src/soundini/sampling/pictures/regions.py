@@ -18,7 +18,7 @@ from soundini.effects.thunderstorm import thunderstorm
 from soundini.method.flow import FlowPairs, estimate_pairs
 from soundini.models.flow.smoothing import region_motion
 from soundini.models.geometry import binary, extrapolate, mask_to_model, ramp, soften, to_model
-from soundini.rendering.compositing.fronts import COVERED, behind_front, cover_of, faded, risen
+from soundini.rendering.compositing.fronts import COVERED, between_fronts, cover_of, faded, risen
 from soundini.rendering.compositing.layers import BOLT_DECAY_SECONDS, CuedFrame
 from soundini.rendering.compositing.place import Place
 from soundini.rendering.compositing.plates import free_column, show_surface
@@ -158,7 +158,7 @@ class _SurfaceCompositor(SequenceCompositor):
         descends = self.staging.part != "ground"
         shown **= 1 if descends else _WORLD_RISE_EXPONENT
         frame = show_surface(place, tiling)
-        return behind_front(frame, shown, 0, descends=descends, foams=self.foams)
+        return between_fronts(frame, shown, 0, descends=descends, foams=self.foams)
 
 
 class SurfaceWindow(RegionWindow):

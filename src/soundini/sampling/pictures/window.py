@@ -21,7 +21,7 @@ from soundini.method.filters import resized
 from soundini.method.flow import FlowPairs
 from soundini.method.terms import WindowInputs
 from soundini.models.geometry import binary
-from soundini.rendering.compositing.fronts import behind_front
+from soundini.rendering.compositing.fronts import between_fronts
 from soundini.rendering.compositing.layers import CuedFrame
 from soundini.rendering.compositing.scenery import Scenery
 from soundini.rendering.compositing.stream import Frame, edit_in_threads
@@ -265,7 +265,7 @@ def _wipe_in(sampler: SceneSampler, frame: Frame, row: int) -> Frame:
     if stem is None or fades_by_size(sampler.entry_kinds[row], look):
         return frame
     shares = float(stem.spread[row]), float(stem.displaced[row])
-    return behind_front(frame, *shares, descends=is_sky(look))
+    return between_fronts(frame, *shares, descends=is_sky(look))
 
 
 def to_array(image: Tensor) -> np.ndarray:

@@ -14,7 +14,7 @@ from soundini.method.step import SamplingStep
 from soundini.models.arithmetic import check_sampling
 from soundini.models.compute import pick_device
 from soundini.models.flow.raft import RAFTFlow
-from soundini.models.packs.networks import add_prior, is_prior, load_encoders, with_own_prior
+from soundini.models.packs.networks import add_prior, is_prior, load_encoders, with_user_prior
 from soundini.models.packs.pack import ModelPack
 from soundini.models.priors.denoiser import UNetDenoiser, precision_of
 from soundini.models.ready import READY_PACK
@@ -62,7 +62,7 @@ class BasePipeline:
         device, autocast = _checked_device(device), _autocast_type(dtype)
         if is_prior(name):
             encoders = load_encoders(SMALL_PACK, device=device)
-            pack = with_own_prior(encoders, str(name), device, autocast)
+            pack = with_user_prior(encoders, str(name), device, autocast)
         else:
             pack = add_prior(load_encoders(name, device=device), name, device, autocast)
         for note in pack.substitutes():

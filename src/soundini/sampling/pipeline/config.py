@@ -13,7 +13,7 @@ from soundini.config.section import Section, settings_from, with_values
 from soundini.method.prior import ClassLabel
 from soundini.method.step import StepName
 from soundini.method.views import AugmentConfig
-from soundini.models.advice import FOR_LATENTS
+from soundini.models.advice import LATENT_SETTINGS
 from soundini.models.config import read_config
 from soundini.models.joint.phrases import PhraseSpace
 from soundini.models.packs.pack import ModelPack
@@ -106,7 +106,7 @@ class PipelineConfig(Section):
             return cls(size=load_preset(pack.name).region.size, hold_region=True)
         if pack.name != SMALL_PACK and pack.advice is None:
             return cls()
-        changes = pack.advice or (FOR_LATENTS if pack.denoiser.is_latent else {})
+        changes = pack.advice or (LATENT_SETTINGS if pack.denoiser.is_latent else {})
         config = cls.from_recipe(with_values(load_preset(PIPELINE), changes))
         config = config.for_latents() if pack.denoiser.is_latent else config
         if pack.sound_encoder not in OWN_ENCODERS or not isinstance(pack.joint, PhraseSpace):

@@ -35,7 +35,7 @@ from soundini.sound.track.dynamics import (
 from soundini.sound.track.hearing import SoundTrack, listen
 from soundini.sound.track.onsets import AGE_BEFORE_FIRST_ONSET, strength_and_onsets, without_attack
 from soundini.sound.track.push import Push
-from soundini.sound.track.stems import with_own_ranges
+from soundini.sound.track.stems import normalise_passages
 
 _PRESET = load_preset(PIPELINE)
 _MIN_OPENING_ONSET = 0.7
@@ -56,7 +56,7 @@ def hear_audio(
         }
     )
     aligned = PlacedSound.alone(sound, settings).along(times, (0, max(sound.duration, times[-1])))
-    return with_own_ranges(listen(aligned, pack.listener if pack.has_looks else None, heard_as))
+    return normalise_passages(listen(aligned, pack.listener if pack.has_looks else None, heard_as))
 
 
 def embed_audio(pack: ModelPack, config: PipelineConfig, sound: Sound, times: np.ndarray) -> Tensor:

@@ -12,7 +12,7 @@ import numpy as np
 from soundini.base.resize import fit_within
 from soundini.errors import needing_torch
 from soundini.events import SeamFigures, TemporalFigures
-from soundini.rendering.drawing.change import change_of, mean_size, measured
+from soundini.rendering.drawing.change import change_of, mean_absolute_change, measured
 from soundini.sampling.windows.plan import Window
 
 _WARP_PIXELS = 128
@@ -58,9 +58,9 @@ class SeamMeter:
         if self._before is not None and index not in self._breaks:
             last, last_mask = self._before
             weight = mask + last_mask
-            if mean_size(change, weight) or mean_size(last, weight):
+            if mean_absolute_change(change, weight) or mean_absolute_change(last, weight):
                 border = index in self._borders
-                self._sums[border] += mean_size(change - last, weight)
+                self._sums[border] += mean_absolute_change(change - last, weight)
                 self._pairs[border] += 1
         self._before = change, mask
 

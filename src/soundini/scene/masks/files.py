@@ -15,7 +15,7 @@ import numpy as np
 
 from soundini.base.settings_files import parse_seconds
 from soundini.errors import MaskError, MediaError, Message, Option, first_few
-from soundini.media.mask_files import exported_from
+from soundini.media.mask_files import first_exported_frame
 from soundini.media.photograph import Photograph
 from soundini.media.png_folders import exported_frames, is_own_mask
 from soundini.media.video import Video
@@ -129,7 +129,7 @@ class Masks:
             return count, form not in (ARRAY, "TIFF")
         self._movie = movie = Video(path, alpha=True)
         check_size(path, (movie.info.height, movie.info.width), _fitting_size(movie, size, video))
-        self.is_exported = exported_from(movie.info) is not None
+        self.is_exported = first_exported_frame(movie.info) is not None
         return len(movie), True
 
     def _align(self, video: Video, part: range, count: int, *, is_timed: bool) -> None:
@@ -142,7 +142,7 @@ class Masks:
         elif is_timed:
             mask_times = np.array([time for time, _ in self._images()], float)
             mask_times = np.append(mask_times, 2 * mask_times[-1] - mask_times[-2])
-        exported = None if movie is None else exported_from(movie.info)
+        exported = None if movie is None else first_exported_frame(movie.info)
         if exported is not None and exported > part.start:
             raise MaskError(
                 "the mask {file} was exported from frame {frame} on; export all that is edited, or use {option}",

@@ -33,7 +33,7 @@ SUBJECT = "subject"
 """The mark that selects the main subject of each shot."""
 _NOT_PREFIX = "not:"
 """Prefix of a negative point, which removes an area from the object."""
-SHORTEST_LOSS = 0.15
+MIN_MISSING_SECONDS = 0.15
 """Minimum time in seconds for which an object must be missing to be reported."""
 _JUMP_GROUP_SECONDS = 0.5
 """Jumps of the mask to a look-alike within this time are reported as one."""
@@ -263,7 +263,7 @@ def _report_losses(objects: FollowedObjects, rows: range, option: str) -> list[M
     unseen = np.setdiff1d(meant[:1] if footage.is_still else meant, objects.rows(Followed.seen))
     missing = runs(np.isin(np.arange(rows.stop), unseen))
     spans = [(float(footage.times[first]), float(footage.times[stop])) for first, stop in missing]
-    spans = [(begin, end) for begin, end in spans if end - begin >= SHORTEST_LOSS]
+    spans = [(begin, end) for begin, end in spans if end - begin >= MIN_MISSING_SECONDS]
     if not spans:
         return []
     shown = [f"{begin:.1f}-{end:.1f}" for begin, end in spans]

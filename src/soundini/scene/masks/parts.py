@@ -13,7 +13,7 @@ import numpy as np
 from soundini.base.pixels import blur
 from soundini.base.resize import shrink
 from soundini.errors import MaskError
-from soundini.scene.footage import FrameInfo, Seen, seen_along
+from soundini.scene.footage import FrameInfo, Seen, attach_mattes
 from soundini.scene.ground import GROUND
 from soundini.scene.layers import Layers
 from soundini.scene.masks.clip import NothingFoundError
@@ -152,7 +152,7 @@ def masks_of_parts(
     Raises:
         MaskError: a part is unknown, or no frame shows any of them.
     """
-    seen = seen_along(mattes or matte_source(), frames, map(FrameInfo, count(first)))
+    seen = attach_mattes(mattes or matte_source(), frames, map(FrameInfo, count(first)))
     return named_masks(names, seen, tight=tight, by_frame=by_frame)
 
 

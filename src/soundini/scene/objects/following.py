@@ -21,9 +21,9 @@ import cv2
 import numpy as np
 
 from soundini.base import store
-from soundini.base.files import write_whole
-from soundini.base.installed import can_run_network, fitting_library
-from soundini.base.memory import no_collection
+from soundini.base.files import write_atomically
+from soundini.base.installed import can_run_network, transformers_version_errors
+from soundini.base.memory import paused_gc
 from soundini.errors import MaskError
 from soundini.models.store import OBJECTS, converted_file, weights_hash
 from soundini.scene.figures import pieces
@@ -106,7 +106,7 @@ class ObjectNetwork:
 
     @cached_property
     def sam(self) -> Sam:
-        with fitting_library(), no_collection():
+        with transformers_version_errors(), paused_gc():
             from soundini.models.sam import Sam
 
         return Sam.load(self.weights, self.device)
@@ -255,7 +255,7 @@ def _copy_unchanged(before: Path, folder: Path, start: int, corrected: int) -> N
         jumps = [_file(before, n, "jump") for n in Followed(before).jumps() if n in frames]
         for file in (*(_file(before, n) for n in frames), *jumps, *kept) if kept else ():
             store.make(folder)
-            write_whole(folder / file.name, file.read_bytes())
+            write_atomically(folder / file.name, file.read_bytes())
 
 
 @dataclass
@@ -277,7 +277,7 @@ class _Progress:
             for name, value in vars(self).items():
                 with archive.open(f"{name}.npy", "w") as file:
                     np.save(file, value)
-        write_whole(path, data.getvalue())
+        write_atomically(path, data.getvalue())
 
     @classmethod
     def load(cls, path: Path) -> _Progress | None:
@@ -342,7 +342,7 @@ class _Follower:
                 progress.save(self._folder / f"{direction}-{checkpoint:06}.npz")
             done += abs(end - start)
         if len(needed) == len(self._reel):
-            write_whole(self._folder / "done", b"")
+            write_atomically(self._folder / "done", b"")
 
     def _stride(self, progress: _Progress, frame: int) -> None:
         """Jump to a frame, and skip those on the way."""
@@ -379,7 +379,7 @@ class _Follower:
             if frame not in self._prompts:
                 logits = self._steady(progress, frame, logits)
                 if self._has_jumped(progress, frame, logits, area):
-                    write_whole(_file(self._folder, frame, "jump"), b"")
+                    write_atomically(_file(self._folder, frame, "jump"), b"")
             progress.frame, progress.logits = frame, logits
             _write_logits(self._folder, frame, logits)
         is_calm = overlap(carried, last.logits) > (1 + _MIN_CARRIED_IOU) / 2
@@ -501,4 +501,4 @@ def _file(folder: Path, frame: int, kind: str = "png") -> Path:
 
 def _write_logits(folder: Path, frame: int, logits: np.ndarray) -> None:
     levels = cv2.convertScaleAbs(logits, alpha=_LEVELS_PER_LOGIT, beta=255 / 2) * (logits.max() > 0)
-    write_whole(_file(folder, frame), cv2.imencode(".png", levels)[1].tobytes())
+    write_atomically(_file(folder, frame), cv2.imencode(".png", levels)[1].tobytes())

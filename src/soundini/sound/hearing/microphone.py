@@ -12,7 +12,7 @@ from itertools import pairwise
 import cv2
 import numpy as np
 
-from soundini.base.runs import donors, runs
+from soundini.base.runs import gap_fill_indices, runs
 from soundini.sound.hearing.bands import STEP, apply_gains, band_powers
 from soundini.sound.hearing.ear import Ear
 
@@ -116,7 +116,11 @@ def replace_noisy(samples: np.ndarray, sample_rate: int, gains: np.ndarray) -> n
     Nothing is replaced if less than a second is clean, because the repetition would sound like a rhythm.
     """
     is_calm = apply_gains(np.ones_like(samples[0:1]), sample_rate, gains)[0] >= NOISY_GAIN
-    return samples.take(donors(is_calm), 1) if is_calm.sum() >= sample_rate else samples.copy()
+    return (
+        samples.take(gap_fill_indices(is_calm), 1)
+        if is_calm.sum() >= sample_rate
+        else samples.copy()
+    )
 
 
 def _is_brief(bands: np.ndarray, gains: np.ndarray) -> bool:

@@ -72,7 +72,7 @@ class Division:
 def divide(windows: Windows, kinds: Kinds) -> Division:
     events = list(find_events(windows, kinds))
     calm = _without_bangs(windows, events)
-    one_storm = with_one_storm(kinds)
+    one_storm = merge_storm_kinds(kinds)
     joined = _join_passages(calm, one_storm, propose_passages(calm, one_storm))
     named = (course_weighted(calm, each) for each in joined)
     passages = [part for each in named for part in _with_storms(calm, kinds, each)]
@@ -104,7 +104,7 @@ def _silences(windows: Windows) -> Iterator[Span]:
             yield replace(windows.span(begin, end), shares=shares)
 
 
-def with_one_storm(kinds: Kinds) -> Kinds:
+def merge_storm_kinds(kinds: Kinds) -> Kinds:
     """Merge thunder and rain into one kind, so that a clap does not become a passage of its own."""
     return Kinds(tuple(STORM[0] if kind in STORM else kind for kind in kinds.of_class))
 

@@ -10,7 +10,7 @@ from functools import cache
 import cv2
 import numpy as np
 
-from soundini.base.runs import donors, runs
+from soundini.base.runs import gap_fill_indices, runs
 from soundini.sound.hearing.course import NATURE, course_weighted
 from soundini.sound.hearing.listener import NO_EFFECT
 from soundini.sound.hearing.table import Kinds, read_table
@@ -60,7 +60,9 @@ def _without_voice(columns: np.ndarray) -> np.ndarray:
     levels, loudness = np.log(columns + 1e-5 * columns.max() + 1e-12) - excess, excess.mean(1)
     is_pause = loudness <= max(_PAUSE_NEPERS, np.quantile(loudness, _MIN_PAUSE_FRACTION))
     smooth, is_covered = cv2.blur(levels, _GRAIN_SIZE), cv2.blur(excess, (5, 3)) > _COVERED_NEPERS
-    return np.exp(np.where(is_covered, smooth + (levels - smooth)[donors(is_pause)], levels))
+    return np.exp(
+        np.where(is_covered, smooth + (levels - smooth)[gap_fill_indices(is_pause)], levels)
+    )
 
 
 def has_sound_under_speech(mixed: Windows, beneath: Windows, speaks: np.ndarray) -> np.ndarray:

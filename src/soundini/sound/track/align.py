@@ -25,7 +25,7 @@ from soundini.media.loudness import (
     onset_levels,
     onset_times,
 )
-from soundini.media.meter import MOMENT
+from soundini.media.meter import MOMENTARY_SECONDS
 from soundini.media.sound import Sound, Stretch, fit_sound, in_band, require_audible, resample
 from soundini.sound.hearing.ambience import AMBIENCE_MARGIN_DB
 from soundini.sound.hearing.bands import apply_gains
@@ -313,7 +313,7 @@ class AlignedSound:
         raised = loudness.copy()
         for onset, strength in zip(onsets, np.minimum(targets, GIVEN_STRENGTH), strict=True):
             begins = onset + ONSET_LEAD
-            ages = np.array([0, MOMENT, -np.log(UNSEEN) * config.release])
+            ages = np.array([0, MOMENTARY_SECONDS, -np.log(UNSEEN) * config.release])
             first, stop, end = np.searchsorted(self.times, begins + ages)
             if loudness[first:stop].max(initial=0) < strength * RAISE_BELOW_RATIO:
                 decay = np.exp((begins - self.times[first:end]) / max(config.release, 1e-3))

@@ -21,7 +21,7 @@ from soundini.sound.track.hearing import SoundTrack
 from soundini.sound.track.onsets import (
     AGE_BEFORE_FIRST_ONSET,
     FAINT,
-    FULL_AFTER,
+    ONSET_RISE_SECONDS,
     lingering,
     onset_ages,
     without_attack,
@@ -36,7 +36,7 @@ COOLING_SECONDS = (0.1, 1.1)
 """Start and end of an explosion's turn to smoke, in seconds after the onset, if the sound stays at about half of its peak."""
 BRIEF_ATTACK = 0.05
 """Attack time of the diffusion pipeline's envelope, in seconds. A longer look-ahead would flatten a swell."""
-LINGERS = 1.5
+LINGER_SECONDS = 1.5
 """Seconds for which the edit is held after its sound ends, before it fades."""
 FADE_OUT_SECONDS = 0.45
 """Length of the fade-out if speech or silence follows."""
@@ -96,7 +96,7 @@ class Dynamics:
         strength: np.ndarray,
         ages: np.ndarray | None,
         speed: float,
-        attack: float = FULL_AFTER,
+        attack: float = ONSET_RISE_SECONDS,
         push: Push | None = None,
     ) -> Dynamics:
         """Compute the dynamics of a sound along a range of frames.
@@ -108,13 +108,13 @@ class Dynamics:
         """
         shown, times = shown[heard], edges[:-1]
         starts, treatments = times - times[0], treatments_of(shown.by_frame)
-        ends = np.searchsorted(starts, starts + FULL_AFTER, "right")
+        ends = np.searchsorted(starts, starts + ONSET_RISE_SECONDS, "right")
         peaks = np.array([strength[i:end].max() for i, end in enumerate(ends)])
         is_onset = np.diff(onset_ages(driver, times), prepend=0) < 0
         if driver.given_times is None and not driver.follows_beat:
             is_onset &= peaks - np.interp(starts - RISE_SECONDS, starts, strength) >= MIN_ONSET_RISE
         first = int(np.argmax(strength > FAINT))
-        is_onset[first] |= 0 < starts[first] <= FULL_AFTER  # too early to be detected
+        is_onset[first] |= 0 < starts[first] <= ONSET_RISE_SECONDS  # too early to be detected
         uses_effect_onsets = np.isin(treatments, STRIKING) & (ages is not None)
         ages = np.zeros(len(starts)) if ages is None else ages
         is_onset = np.where(uses_effect_onsets, np.diff(ages, prepend=0) < 0, is_onset)
@@ -122,7 +122,7 @@ class Dynamics:
             strength,
             times,
             np.flatnonzero(is_onset).tolist(),
-            np.where(uses_effect_onsets, FULL_AFTER, attack),
+            np.where(uses_effect_onsets, ONSET_RISE_SECONDS, attack),
         )
         level *= (ages < AGE_BEFORE_FIRST_ONSET) | (treatments != "explosion")
         held = held_strength(level, times, driver)
@@ -214,7 +214,9 @@ def held_strength(strength: np.ndarray, times: np.ndarray, driver: AlignedSound)
         return strength
     ends = driver.times.searchsorted([end for _, end in driver.unchanged])
     stretches = zip(np.split(strength, ends), np.split(times, ends), strict=True)
-    held = np.concatenate([lingering(x, at, np.full(len(x), LINGERS)) for x, at in stretches])
+    held = np.concatenate(
+        [lingering(x, at, np.full(len(x), LINGER_SECONDS)) for x, at in stretches]
+    )
     for begin, end in driver.unchanged:
         rows = slice(*driver.times.searchsorted((begin, end)))
         # Cubed, because water recedes only over the lowest tenth of the strength.

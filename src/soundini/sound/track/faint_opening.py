@@ -8,7 +8,7 @@ from dataclasses import replace
 import numpy as np
 
 from soundini.media.loudness import full_level, levelled
-from soundini.media.meter import HOP, MOMENT, SILENT_BELOW, HopStatistics
+from soundini.media.meter import HOP, MOMENTARY_SECONDS, SILENCE_BELOW_DB, HopStatistics
 from soundini.media.sound import Sound, resample
 from soundini.sound.hearing.ambience import AMBIENCE_MARGIN_DB, is_ambience
 from soundini.sound.hearing.ear import embedded_ear
@@ -29,8 +29,8 @@ def seconds_before_ambience(opening: Sound, reference: float) -> float:
     Args:
         reference: the reference loudness of the whole recording, as a linear amplitude.
     """
-    levels = HopStatistics.of(opening.samples, opening.sample_rate).rms(MOMENT)
-    is_audible = levels >= reference * 10 ** (-(SILENT_BELOW + AMBIENCE_MARGIN_DB) / 20)
+    levels = HopStatistics.of(opening.samples, opening.sample_rate).rms(MOMENTARY_SECONDS)
+    is_audible = levels >= reference * 10 ** (-(SILENCE_BELOW_DB + AMBIENCE_MARGIN_DB) / 20)
     audible_times = np.flatnonzero(is_audible) * HOP / opening.sample_rate
     if not len(audible_times) or opening.duration - audible_times[0] < LONG_SILENCE_SECONDS:
         return opening.duration
@@ -59,5 +59,5 @@ def raise_faint_opening(sound: Sound) -> Sound:
         opening.shape[1] / sound.sample_rate,
     )
     target = level.reference * 10 ** (-_RAISED_BELOW_DB / 20)
-    raised = levelled(sound, borders, target, (0, SILENT_BELOW + AMBIENCE_MARGIN_DB, 0))
+    raised = levelled(sound, borders, target, (0, SILENCE_BELOW_DB + AMBIENCE_MARGIN_DB, 0))
     return replace(sound, samples=raised.samples)

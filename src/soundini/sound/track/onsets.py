@@ -27,7 +27,7 @@ LINGERING_FADE = 1.0
 """Length of the fade-out after the strength has been held, in seconds."""
 FAINT = 0.05
 """Strength threshold above which a sound has begun."""
-FULL_AFTER = 0.15
+ONSET_RISE_SECONDS = 0.15
 """Delay after an onset, in seconds, at which the envelope has risen enough to measure the onset's loudness."""
 GIVEN_HOLD_SECONDS = 0.6
 GIVEN_FADE_SECONDS = 0.4
@@ -54,7 +54,7 @@ def strength_and_onsets(
     """
     starts = times - times[0]
     has_onsets = any(effect.has_hits for effect in effects)
-    minimum = least_strength(driver) * (has_onsets and not driver.follows_beat)
+    minimum = minimum_strength(driver) * (has_onsets and not driver.follows_beat)
     loudness = driver.loudness[1]
     if driver.follows_loudness:
         if any(effect.strikes for effect in effects):
@@ -72,7 +72,7 @@ def strength_and_onsets(
     last = np.array([0, *holding])[passed].clip(0)
     onset_seconds = np.maximum(times[last], times[np.searchsorted(passed, passed)] - MAX_FIRST_AGE)
     # The frame that contains a sudden first onset is already loud, and would show smoke from a false onset at frame 0.
-    before = strength[starts < min(onsets, default=0) - FULL_AFTER]
+    before = strength[starts < min(onsets, default=0) - ONSET_RISE_SECONDS]
     is_sudden = before.size > 0 and (not before.any() or driver.opens_quietly)
     waits = is_sudden or (driver.given_times is not None and 0 not in holding)
     before_first = AGE_BEFORE_FIRST_ONSET * (waits and has_onsets) * (passed == 0)
@@ -95,7 +95,7 @@ def onset_ages(driver: AlignedSound, times: np.ndarray) -> np.ndarray:
     onsets = find_onsets(driver, starts, FLASH_GAP)
     if driver.given_times is None and not driver.follows_beat:
         # A sound that is already playing when the edited part begins has no onset there.
-        onsets = onsets[onsets > FULL_AFTER]
+        onsets = onsets[onsets > ONSET_RISE_SECONDS]
     passed = np.searchsorted(onsets, starts, "right")
     return starts - np.array([-AGE_BEFORE_FIRST_ONSET, *onsets])[passed]
 
@@ -104,7 +104,7 @@ def without_attack(
     strength: np.ndarray,
     times: np.ndarray,
     onsets: Sequence[int] = (),
-    attack: np.ndarray | float = FULL_AFTER,
+    attack: np.ndarray | float = ONSET_RISE_SECONDS,
 ) -> np.ndarray:
     """Return the strength with an instant attack in the first frame and at each onset."""
     starts = times - times[0]
@@ -126,7 +126,7 @@ def find_onsets(driver: AlignedSound, times: np.ndarray, gap: float) -> np.ndarr
     return given[strongest(holding, np.ones(len(given)), max(0.0, gap - ROUNDING_SECONDS))]
 
 
-def least_strength(driver: AlignedSound) -> np.ndarray:
+def minimum_strength(driver: AlignedSound) -> np.ndarray:
     """Return the minimum strength of each frame, which shows the onsets of ``sound.times`` however quiet the sound is."""
     onsets = np.array([-np.inf, *(() if driver.given_times is None else driver.given_times)])
     ages = driver.times - onsets[np.searchsorted(onsets, driver.times, "right") - 1]
@@ -247,7 +247,9 @@ def _heard_onsets(driver: AlignedSound, times: np.ndarray, gap: float) -> np.nda
         onsets = np.array(
             onset_times(sound, after_silence=driver.after_silence) if sound else begins
         )
-        return onsets[strongest(onsets, np.interp(onsets + FULL_AFTER, times, envelope), gap)]
+        return onsets[
+            strongest(onsets, np.interp(onsets + ONSET_RISE_SECONDS, times, envelope), gap)
+        ]
     piece = driver.piece
     counts = piece.counts[np.isin(piece.beats + driver.config.offset, beats)]
     beats = beats[strongest(beats, 1.0 * (counts == 0) + (counts % 2 == 0), gap)]

@@ -18,7 +18,7 @@ from soundini.sound.track.align import AlignedSound
 from soundini.sound.track.onsets import (
     AGE_BEFORE_FIRST_ONSET,
     FLASH_GAP,
-    FULL_AFTER,
+    ONSET_RISE_SECONDS,
     find_onsets,
     without_flicker,
 )
@@ -120,7 +120,7 @@ def _measure(driver: AlignedSound) -> tuple[np.ndarray, np.ndarray]:
     )
 
     onsets = begin + ONSET_LEAD + np.array(onset_times(sound, after_silence=False))
-    levels = np.interp(onsets + FULL_AFTER / 2, seconds, decibels - high)
+    levels = np.interp(onsets + ONSET_RISE_SECONDS / 2, seconds, decibels - high)
     kept = strongest(onsets, levels, FLASH_GAP)
     forces = (1 + levels[kept] / _ONSET_RANGE_DB).clip(_MIN_ONSET_FORCE, 1)
     moments = driver.moments

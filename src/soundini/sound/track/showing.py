@@ -11,14 +11,14 @@ import numpy as np
 from soundini.base.runs import runs
 from soundini.sound.hearing.listener import NO_EFFECT
 from soundini.sound.track.align import UNSEEN, AlignedSound
-from soundini.sound.track.dynamics import LINGERS, held_strength
+from soundini.sound.track.dynamics import LINGER_SECONDS, held_strength
 from soundini.sound.track.hearing import SoundTrack
-from soundini.sound.track.onsets import FAINT, least_strength
+from soundini.sound.track.onsets import FAINT, minimum_strength
 from soundini.sound.track.passages import SMOKE, Passage, passages, times_of
 from soundini.sound.track.timeline import Span, presence
 
 
-def beside_speech(track: SoundTrack) -> np.ndarray:
+def non_speech_weight(track: SoundTrack) -> np.ndarray:
     """Return 0 for each frame of speech or silence, and 1 for other sounds, which begin at once and fade at their end."""
     return presence(times_of(track, lambda each: each.effect != NO_EFFECT), track.aligned.times, 0)
 
@@ -44,11 +44,11 @@ def times_shown(driver: AlignedSound) -> list[Span]:
     """Return the spans in which the edit is visible, in seconds from the first frame. Short pauses are bridged."""
     times = driver.times
     edges = [0.0, *((times[1:] + times[:-1]) / 2).tolist(), driver.duration]
-    strength = np.maximum(driver.strength()[1], least_strength(driver))
+    strength = np.maximum(driver.strength()[1], minimum_strength(driver))
     held = held_strength(strength, times, replace(driver, unchanged=()))
     spans: list[Span] = []
     for first, stop in runs(held > FAINT * max(held.max(), UNSEEN)):
-        is_joined = bool(spans) and edges[first] - spans[-1][1] < LINGERS
+        is_joined = bool(spans) and edges[first] - spans[-1][1] < LINGER_SECONDS
         spans.append((spans.pop()[0] if is_joined else edges[first], edges[stop]))
     within = ((max(a, c), min(b, d)) for a, b in spans for c, d in driver.during)
     return [(begin, end) for begin, end in within if begin < end]

@@ -62,7 +62,7 @@ class _Run:
     is_displaced: bool
 
 
-def with_own_ranges(track: SoundTrack) -> SoundTrack:
+def normalise_passages(track: SoundTrack) -> SoundTrack:
     """Normalise the loudness of each passage separately, so that a soft passage is still visible next to a loud one."""
     found = passages(track)
     borders = tuple(each.begin for each in found[1:])

@@ -32,10 +32,10 @@ from soundini.sampling.pipeline.tunings import TUNINGS
 from soundini_lab.claim_cases import RATE, Case, Scenario, read_film
 from soundini_lab.features import region_crops
 from soundini_lab.judge import OTHER_SENTENCES, SENTENCES, Judge
-from soundini_lab.runs import Figures, read_figures, short_hash, write_figures
+from soundini_lab.runs import Metrics, read_metrics, short_hash, write_metrics
 from soundini_lab.steadiness import measure_film
 
-Results = Mapping[tuple[Case, str], Figures]
+Results = Mapping[tuple[Case, str], Metrics]
 TEMPORAL_AIDS = ("warped_noise", "share_gradient", "flow_on_xstart", "natural_motion")
 _FRAME_BY_FRAME = {"lambda_flow": 0, "lambda_directional": 0, "shared_start": False}
 """Settings for the baselines: without the losses and the shared noise that keep the paper's frames consistent."""
@@ -129,7 +129,7 @@ class Examiner:
     judge: Judge
     folder: Path
 
-    def figures(self, case: Case, name: str) -> Figures:
+    def figures(self, case: Case, name: str) -> Metrics:
         """Edit a case with one of :data:`VARIANTS` and return its metrics. They are cached for the same models and settings."""
         variant = VARIANTS[name]
         made_by = {
@@ -141,16 +141,16 @@ class Examiner:
             "baselines": _BASELINE_SETTINGS,
         }
         path = self.folder / f"{short_hash(made_by)}.json"
-        if stored := read_figures(path, made_by):
+        if stored := read_metrics(path, made_by):
             return stored
         figures, arrays = self._examine(case, variant)
         make_parent_folder(frames_file := path.with_suffix(".safetensors"))
         write_atomically(
             frames_file, save({key: np.ascontiguousarray(x) for key, x in arrays.items()})
         )
-        return write_figures(path, made_by, figures | {"shown": frames_file.name})
+        return write_metrics(path, made_by, figures | {"shown": frames_file.name})
 
-    def _examine(self, case: Case, variant: Variant) -> tuple[Figures, dict[str, np.ndarray]]:
+    def _examine(self, case: Case, variant: Variant) -> tuple[Metrics, dict[str, np.ndarray]]:
         """Return the metrics of an edit, and the arrays for :func:`stored_frames`."""
         source, regions, fps = read_film(case, variant.scenario)
         masks = np.stack([cv2.GaussianBlur(x, (0, 0), _MASK_BLUR) for x in regions]).clip(0, 1)
@@ -209,7 +209,7 @@ class Examiner:
         }
 
 
-def stored_frames(folder: Path, figures: Figures) -> dict[str, np.ndarray]:
+def stored_frames(folder: Path, figures: Metrics) -> dict[str, np.ndarray]:
     """Read the ``edited`` frames and the ``region`` that an :class:`Examiner` stored with these metrics."""
     return load_file(folder / figures["shown"])
 

@@ -20,7 +20,7 @@ from soundini.base.resize import fit_within
 from soundini_lab.claim_edits import AIDED, BASELINES, PLAIN, VARIANTS, Results, stored_frames
 from soundini_lab.claim_votes import vote_table
 from soundini_lab.report import markdown_table, write_sheet
-from soundini_lab.runs import Figures, machine
+from soundini_lab.runs import Metrics, machine
 from soundini_lab.steadiness import measure_film
 
 HEADER = ["claim", "measure", "ours", "control", "difference", "films differ by", "named", "holds"]
@@ -181,11 +181,11 @@ def table(results: Results, folder: Path) -> list[list[str]]:
     return rows
 
 
-def _figures_of(results: Results, variant: str) -> list[Figures]:
+def _figures_of(results: Results, variant: str) -> list[Metrics]:
     return [figures for (_, name), figures in results.items() if name == variant]
 
 
-def _distance(edits: list[Figures], controls: list[Figures], folder: Path) -> float:
+def _distance(edits: list[Metrics], controls: list[Metrics], folder: Path) -> float:
     """Return the mean difference of two edits inside their regions, in grey levels."""
     stored = ((stored_frames(folder, each) for each in some) for some in (edits, controls))
     return statistics.fmean(

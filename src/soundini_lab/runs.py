@@ -1,4 +1,4 @@
-"""Cache the *figures* (metrics) of each edit in a benchmark, so that an interrupted run can resume."""
+"""Cache the metrics of each edit in a benchmark, so that an interrupted run can resume."""
 
 import hashlib
 import json
@@ -13,29 +13,29 @@ import torch
 from soundini.base.files import write_atomically
 from soundini.base.settings_files import read_json
 
-Figures = dict[str, Any]
+Metrics = dict[str, Any]
 """Results by name, as JSON values."""
 
 
-def read_figures(path: Path, made_by: Mapping[str, Any]) -> Figures | None:
-    """Read stored figures. Return None if they are missing or damaged, or were stored with another ``made_by``."""
+def read_metrics(path: Path, cache_key: Mapping[str, Any]) -> Metrics | None:
+    """Read stored metrics. Return None if they are missing or damaged, or were stored under another cache key."""
     try:
-        figures = read_json(path)
-        return figures if short_hash(figures["made_by"]) == short_hash(made_by) else None
+        metrics = read_json(path)
+        return metrics if short_hash(metrics["made_by"]) == short_hash(cache_key) else None
     except OSError, ValueError, KeyError, TypeError:
         return None
 
 
-def write_figures(path: Path, made_by: Mapping[str, Any], figures: Figures) -> Figures:
-    """Store figures together with ``made_by``, the cache key that describes all their inputs."""
-    figures = {**figures, "made_by": made_by}
-    write_atomically(path, json.dumps(figures, indent=1) + "\n")
-    return figures
+def write_metrics(path: Path, cache_key: Mapping[str, Any], metrics: Metrics) -> Metrics:
+    """Store metrics together with a cache key that describes all their inputs."""
+    metrics = {**metrics, "made_by": cache_key}
+    write_atomically(path, json.dumps(metrics, indent=1) + "\n")
+    return metrics
 
 
-def short_hash(depends_on: Mapping[str, Any]) -> str:
+def short_hash(values: Mapping[str, Any]) -> str:
     """Hash JSON values to 24 hexadecimal digits."""
-    return hashlib.sha256(json.dumps(depends_on, sort_keys=True).encode()).hexdigest()[:24]
+    return hashlib.sha256(json.dumps(values, sort_keys=True).encode()).hexdigest()[:24]
 
 
 def machine() -> str:

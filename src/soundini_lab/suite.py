@@ -25,7 +25,7 @@ from soundini.editing.files import prepare_edit, run_edit
 from soundini.editing.inputs import making_masks
 from soundini.editing.models import ModelCache, weight_hashes
 from soundini.editing.request.edit import EditRequest, MaskRequest, preset_for
-from soundini.editing.request.unread import refuse_unread
+from soundini.editing.request.unread import refuse_unused_settings
 from soundini.errors import ConfigError, Option
 from soundini.events import EditDone, SeamFigures
 from soundini.media.sound import Sound, fit_sound, load_sound, require_audible, resample
@@ -40,7 +40,7 @@ from soundini_lab.judge import CHANGE_SEPARATOR, Judge, class_columns
 from soundini_lab.measure import EditMeasures, find_clip, measure_edit
 from soundini_lab.peak_memory import watch_memory
 from soundini_lab.recipes import read_settings
-from soundini_lab.runs import machine, read_figures, short_hash, write_figures
+from soundini_lab.runs import machine, read_metrics, short_hash, write_metrics
 
 _NAME = re.compile(r"[\w][\w.-]{0,60}")
 _TURNING_FILE = "turning.wav"
@@ -212,7 +212,9 @@ class Suite(Section):
         try:
             models = self.models_of(override(Recipe(), changes))
             recipe = override(preset_for(models, self.preset or preset_of(models)), changes)
-            refuse_unread(EditRequest(video=Path(), output=Path(), recipe=recipe, models=models))
+            refuse_unused_settings(
+                EditRequest(video=Path(), output=Path(), recipe=recipe, models=models)
+            )
         except ConfigError as error:
             raise ConfigError("variant {variant}: {why}", variant=variant, why=error) from None
         return recipe
@@ -390,7 +392,7 @@ def run_job(job: BenchmarkJob, models: ModelCache, judge: Judge | None) -> Bench
     """
     cache_key, pack = made_by(job.request, models), models.open(job.request)
     path = job.request.output.with_name(_FIGURES_FILE)
-    figures = read_figures(path, cache_key) or {}
+    figures = read_metrics(path, cache_key) or {}
     stored = replace(job, figures=figures)
     if _is_complete(stored):
         is_judged = judge is None or figures.get("judge") == judge.name
@@ -401,7 +403,7 @@ def run_job(job: BenchmarkJob, models: ModelCache, judge: Judge | None) -> Bench
         figures = _edit(job, pack)
     measures = finish(measure_edit(job.request, job.request.output, judge, job.sound, pack))
     figures |= {"measures": measures.record(), "judge": judge.name if judge else None}
-    return replace(job, figures=write_figures(path, cache_key, figures))
+    return replace(job, figures=write_metrics(path, cache_key, figures))
 
 
 def made_by(request: EditRequest, models: ModelCache) -> dict[str, Any]:

@@ -117,7 +117,7 @@ def test_each_sound_has_its_own_object_and_the_recipe_keeps_them(run, ball, out)
     )
     recipe = out.with_suffix(".recipe.json")
     request = Record.read(recipe).request
-    assert [each.mask.object for each in request.each] == ["50,48;not:10,10", "subject"]
+    assert [each.mask.object for each in request.per_sound] == ["50,48;not:10,10", "subject"]
     assert "the same bytes" in run("edit", "--recipe", recipe, "-o", out.with_name("again.mp4"))[1]
 
 

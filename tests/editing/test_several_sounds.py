@@ -71,7 +71,7 @@ def test_each_is_seen_and_heard_in_its_place(both):
 def test_it_is_as_one_edit_after_the_other(both):
     """But nothing is compressed in between."""
     _, record = both
-    first, second = record.request.each
+    first, second = record.request.per_sound
     with Video(first.video) as video:
         frames = [frame.rgb for frame in video.frames()]
     for request in (first, second):
@@ -128,4 +128,4 @@ def test_a_wrong_word_is_named(tmp_path):
         edit_file("a.mp4", "b.wav", "c.mp4", also=[{"sound": "d.wav", "regoin": "sky"}])
     with pytest.raises(ConfigError, match="names a sound of its own"):
         edit_file("a.mp4", "b.wav", "c.mp4", also=[{"region": "sky"}])
-    assert EditRequest(video="a.mp4", sound="b.wav", output="c.mp4").each[0].also == ()
+    assert EditRequest(video="a.mp4", sound="b.wav", output="c.mp4").per_sound[0].also == ()

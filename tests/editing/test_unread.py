@@ -10,7 +10,7 @@ import media_factory as make
 from soundini import SoundEditor, load_preset
 from soundini.config.presets import preset_names
 from soundini.editing.request.edit import EditRequest, preset_for
-from soundini.editing.request.unread import refuse_unread
+from soundini.editing.request.unread import refuse_unused_settings
 from soundini.errors import ConfigError
 from soundini.main import main
 from soundini.models.store import PACKS
@@ -95,4 +95,6 @@ def test_an_edit_of_arrays_is_refused_too():
 def test_no_preset_is_refused(models):
     for preset in preset_names():
         recipe = preset_for(models, preset)
-        refuse_unread(EditRequest(video="in.mp4", output="out.mp4", models=models, recipe=recipe))
+        refuse_unused_settings(
+            EditRequest(video="in.mp4", output="out.mp4", models=models, recipe=recipe)
+        )

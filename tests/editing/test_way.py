@@ -68,7 +68,7 @@ def by_batch(keys, media):
     (media / "rows.json").write_text(json.dumps({"video": "in.mp4", "name": "out", **keys}))
     (row,) = read_batch(media / "rows.json").rows
     assert row.problem is None
-    return choose_ways(row.edit, any_models=row.any_models)
+    return choose_ways(row.edit, may_switch_models=row.may_switch_models)
 
 
 def by_python(keys, monkeypatch):
@@ -128,7 +128,7 @@ def test_flags_batches_and_python_choose_alike(keys, expected, media, monkeypatc
     assert ways(request) == expected
     assert request.is_same(by_batch(keys, media))
     assert request.is_same(by_python(keys, monkeypatch))
-    assert choose_ways(request, any_models=False) == request
+    assert choose_ways(request, may_switch_models=False) == request
 
 
 @pytest.mark.parametrize(
@@ -227,7 +227,7 @@ def test_a_recipe_object_gets_its_models_or_their_settings(monkeypatch):
 def by_http(media, **fields):
     name = "0" * 32
     form = EditForm(video=name, **fields)
-    recipes = [recipe_of(alone, OWN_MACHINE, "embedded") for alone in form.each]
+    recipes = [recipe_of(alone, OWN_MACHINE, "embedded") for alone in form.per_sound]
     files = {name: SimpleNamespace(path=media / "in.mp4", facts=None)}
     return edit_request(form, recipes, files, media, "embedded")
 

@@ -302,7 +302,7 @@ def let_nothing_fly(monkeypatch):
 
 def test_a_figure_wades(on_lawn):
     person = np.abs(on_lawn("sea", {})[3][PERSON])[:, 2:-2]
-    assert person[-1].mean() > 20
+    assert person[-3:].mean() > 20
     assert person[2 : len(person) // 2].mean() < 2
 
 
@@ -1376,7 +1376,7 @@ def test_one_row_makes_a_class_show_as_water(on_lawn, table):
     feet = np.abs(
         on_lawn("dog", {"region": "ground"}, region__spread=True, sound__table=table)[3][PERSON]
     )
-    assert feet[-1, 2:-2].mean() > 20
+    assert feet[-3:, 2:-2].mean() > 20
 
 
 def test_a_loss_of_the_user_leaves_the_compositor_as_it_is(prepare):

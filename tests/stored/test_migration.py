@@ -19,7 +19,7 @@ from soundini.editing.jobs.record import JobRecord
 from soundini.editing.request.edit import EditRequest, preset_for
 from soundini.editing.request.record import Record
 from soundini.editing.request.starting import carried_over, changes_of
-from soundini.editing.request.unread import refuse_unread
+from soundini.editing.request.unread import refuse_unused_settings
 from soundini.editing.warnings import overruled
 from soundini.main import parse
 from soundini.models.advice import LATENT_SETTINGS
@@ -116,7 +116,7 @@ def test_a_record_keeps_its_way_and_loses_only_what_its_user_had_set(record):
     assert {(way, x.preset, Path(new.request.models).name) for way, x in found} == {stated[name]}
     assert new.ways == new.request.ways
     assert not new.request.recipe.output.location
-    refuse_unread(new.request)
+    refuse_unused_settings(new.request)
     if name == "embedded":  # made with settings of sampling after drawing
         assert {"region.size", "window.frames"} <= {*dropped} <= given | {"method"}
     elif name == "chained":
@@ -151,7 +151,7 @@ def test_any_valid_record_migrates_once_to_a_valid_one_that_means_the_same(
         assert migrate(kind, migrated) == (migrated, ())
         new = model.model_validate(migrated)
         assert (new.format, new.ways) == (FORMAT, new.request.ways)
-        refuse_unread(new.request)
+        refuse_unused_settings(new.request)
         assert {name: attrgetter(name)(new.request.recipe) for name in meant} == meant
         assert {name: migrated["request"][name] for name in where} == where
     alone, _ = migrate("recipe", old["request"]["recipe"])
@@ -255,7 +255,7 @@ def test_a_drawn_sound_stays_drawn_when_the_one_beside_it_moves():
     more = {"sound": "fire.wav", "recipe": stored("0.36.0 placed")["request"]["recipe"]}
     request, dropped = read(changed(record, {}, also=[more]))
     assert (request.models, request.ways, dropped) == ("paper-small", ("paper", "effect"), ())
-    refuse_unread(request)
+    refuse_unused_settings(request)
 
 
 def test_an_effect_beside_the_pipeline_keeps_the_settings_that_it_inherited():

@@ -47,7 +47,7 @@ NOT_REACHED = {
     "web/jobs.py:_run": "a defect",
     "editing/editor.py": "arrays and arguments from Python",
     "editing/arguments.py": "arguments from Python",
-    "editing/way.py:_needs_clip": "the server names its models",
+    "editing/way.py:_missing_clip_error": "the server names its models",
     "base/settings_files.py:construct_mapping": "YAML is for files of the command line",
     "base/settings_files.py:_named_rows": "tables are for files of the command line",
     "base/settings_files.py:load": "YAML is for files of the command line",

@@ -70,7 +70,7 @@ def request_of(service, job):
 )
 def test_what_a_form_names_decides(fields, models, generated):
     form, notes = with_way(EditForm(sound=SOUND, **fields), models)
-    assert ([alone.generate for alone in form.each], notes) == (generated, ())
+    assert ([alone.generate for alone in form.per_sound], notes) == (generated, ())
     assert with_way(form, models) == (form, ())
 
 

@@ -142,7 +142,7 @@ def test_a_form_gives_each_effect_its_object_and_its_time(service, form, tmp_pat
         "object": "0.5,0.5@3",
         "also": (more,),
     }
-    first, second = service.edit_request(ME, form.model_copy(update=marked), tmp_path).each
+    first, second = service.edit_request(ME, form.model_copy(update=marked), tmp_path).per_sound
     assert (first.mask.object, first.recipe.sound.during) == ("0.5,0.5@3", "")
     assert (second.mask.object, second.recipe.sound.during) == (None, "0.2s-0.4s")
     with pytest.raises(MaskError, match="outside the"):

@@ -36,7 +36,7 @@ def halves(service, form_for, tmp_path):
 
 def test_each_sound_has_its_place_and_settings(service, halves, tmp_path):
     request = service.edit_request(ME, halves, tmp_path)
-    first, second = request.each
+    first, second = request.per_sound
     assert first.mask.paths != second.mask.paths
     assert (first.recipe.effect.amount, second.recipe.effect.amount) == (1, 0.5)
     assert (first.recipe.sound.heard_as, second.recipe.sound.heard_as) == ("", "two")

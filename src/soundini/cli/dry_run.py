@@ -59,7 +59,9 @@ def _print_from_full_video(request: EditRequest, *, is_rough: bool) -> None:
         with CONSOLE.status("measuring a step"):
             cost = estimate(edit)
         _print_inputs(edit, edit.frames, float(edit.times[-1]))
-        for number, (sound_pass, single) in enumerate(zip(edit.passes, request.each, strict=True)):
+        for number, (sound_pass, single) in enumerate(
+            zip(edit.passes, request.per_sound, strict=True)
+        ):
             sound = sound_pass.track.sound
             name = "" if sound is None else f"{single.sound_path}: {sound.duration:.2f} s; "
             _print_line("sound", f"{name}{describe_sound(sound_pass)}")
@@ -87,7 +89,7 @@ def _print_from_excerpts(overview: Overview, excerpts: Sequence[tuple[range, np.
     with ExitStack() as stack:
         edits = [
             stack.enter_context(closing(prepare(x, models.open(x), frames, is_rough=True)))
-            for x, (frames, _) in zip(overview.request.each, excerpts, strict=True)
+            for x, (frames, _) in zip(overview.request.per_sound, excerpts, strict=True)
         ]
         with CONSOLE.status("measuring a step"):
             costs = [estimate(edit) for edit in edits]

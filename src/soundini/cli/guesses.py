@@ -34,7 +34,7 @@ def confirm_guesses(request: EditRequest) -> tuple[EditRequest, list[Message], R
     warnings, recipes = [], list(request.recipes)
     overview = Overview.of(request)
     loaded = overview.load()
-    for number, single in enumerate(request.each):
+    for number, single in enumerate(request.per_sound):
         sound, recipe = loaded[number].along(overview.edges), single.recipe
         name = f"{single.sound_path}: " if request.also else ""
         if not single.driven_by and (quiet := quiet_opening(sound, is_own=single.sound == SELF)):

@@ -160,7 +160,7 @@ def _limit_heap(request: EditRequest) -> None:
 
 def _print_rough_plan(request: EditRequest, heard: Reading | None) -> Pack | None:
     """Print a provisional plan and time if the exact plan must wait for SAM's masks. Return the models if they were loaded."""
-    if any(map(_needs_masks_first, request.each)) and following.load_network():
+    if any(map(_needs_masks_first, request.per_sound)) and following.load_network():
         with suppress(MaskError), closing(prepare(request, is_rough=True, heard=heard)) as edit:
             for number, sound_pass in enumerate(edit.passes):
                 if sound_pass.follows_plan:

@@ -31,7 +31,7 @@ from soundini.editing.request.edit import AddedSound, EditRequest, MaskRequest, 
 from soundini.editing.request.plugins import require_plugins
 from soundini.editing.request.record import Record, dropped_from, read_request
 from soundini.editing.request.starting import SUBJECTS, for_other_way, starting_fields, with_options
-from soundini.editing.request.unread import refuse_unread
+from soundini.editing.request.unread import refuse_unused_settings
 from soundini.errors import ConfigError, message_of
 from soundini.models.store import SMALL_PACK
 
@@ -319,8 +319,10 @@ class EditOptions:
             if start.is_default and request.models != start.models:  # it was downloaded just now
                 request = self.request(request.output, request.layer)
             offer = None if start.fallback else offer_clip
-            request = choose_ways(request, any_models=start.any_models, offer=offer, loaded=loaded)
-        refuse_unread(request)
+            request = choose_ways(
+                request, may_switch_models=start.may_switch_models, offer=offer, loaded=loaded
+            )
+        refuse_unused_settings(request)
         if request.models == SMALL_PACK:
             require_method(None if request.prior else offer_method)  # offered with the prior
         return request
@@ -358,7 +360,7 @@ def _keeps_recorded_ways(request: EditRequest, record: Record) -> bool:
     def deciding_values(edit: EditRequest) -> list[object]:
         return [
             (x.models, x.sound, x.mask.object, *(setting(x.recipe, name) for name in names))
-            for x in edit.each
+            for x in edit.per_sound
         ]
 
     is_unchanged = deciding_values(request) == deciding_values(record.request)

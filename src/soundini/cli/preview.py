@@ -68,7 +68,7 @@ def _edit_excerpts(request: EditRequest, excerpts: Sequence[range | None], count
 
 
 def _placement_needs_whole_shot(edit: FileEdit) -> bool:
-    pairs = zip(edit.passes, edit.request.each, strict=True)
+    pairs = zip(edit.passes, edit.request.per_sound, strict=True)
     return any(sound_pass.cues.layouts and not x.mask.has_region for sound_pass, x in pairs)
 
 

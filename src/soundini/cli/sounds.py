@@ -21,7 +21,7 @@ _MAX_PASSAGES = 12
 
 def print_sounds(edit: FileEdit, printed_warnings: Sequence[Message] = ()) -> None:
     """Print each sound with its passages, and the warnings that are new."""
-    pairs = list(zip(edit.passes, edit.request.each, strict=True))
+    pairs = list(zip(edit.passes, edit.request.per_sound, strict=True))
     for number, (sound_pass, request) in enumerate(pairs):
         name = f"{request.sound_path}: " if len(pairs) > 1 and request.sound else ""
         print(f"{name}{describe_sound(sound_pass)}", flush=True)

@@ -52,7 +52,7 @@ def chosen_request(
     fields = starting_fields(start.models, start.preset, stored=stored)
     request = array_request(with_values(fields["recipe"], asked.values), mask, fields["models"])
     request = request.model_copy(update={"sound": SELF if asked.has_sound else NO_SOUND})
-    request = choose_ways(request, any_models=start.any_models, hears=False)
+    request = choose_ways(request, may_switch_models=start.may_switch_models, hears=False)
     return array_request(request.recipe, mask, request.models), start.fallback
 
 

@@ -73,10 +73,12 @@ def estimate(edit: FileEdit) -> Cost:
 
 
 def _matte_seconds(edit: FileEdit) -> float:
-    tracking = _FALLBACK_SECONDS * sum(pass_.mask.follows_objects for pass_ in edit.request.each)
+    tracking = _FALLBACK_SECONDS * sum(
+        pass_.mask.follows_objects for pass_ in edit.request.per_sound
+    )
     if edit.followed and load_network():
         surveys = any(pass_.recipe.effect.figures == "followed" for pass_ in edit.passes)
-        surveys &= not any(pass_.mask.follows_objects for pass_ in edit.request.each)
+        surveys &= not any(pass_.mask.follows_objects for pass_ in edit.request.per_sound)
         tracking = SURVEY_SECONDS if surveys else FOLLOWING_SECONDS * edit.followed
     is_fine = edit.request.recipe.mattes == "fine"
     return slowness() * (tracking + is_fine * _FINE_SECONDS) / thread_count()

@@ -24,7 +24,7 @@ from soundini.media.video import VideoFrame
 from soundini.media.video_info import VideoInfo
 from soundini.models.pack import Pack
 from soundini.models.packs import with_prior
-from soundini.rendering.compositing.dissolves import through_dissolves
+from soundini.rendering.compositing.dissolves import crossfade_edits
 from soundini.rendering.compositing.stream import Frame, Stream
 from soundini.rendering.drawing.change import loudness_correlation, mean_change_in_mask
 from soundini.sampling.windows.steadiness import SeamMeter
@@ -110,7 +110,7 @@ def _blend_dissolves(stream: Stream, stems: Sequence[Pass]) -> Stream:
     dissolved = np.concatenate([shot.dissolved for shot in footage.camera.shots])
     is_shown = np.any([pass_.cues.strength > 0 for pass_ in stems], 0)
     rows = numbers - footage.frames.start
-    return through_dissolves(stream, numbers.tolist(), dissolved[rows], is_shown)
+    return crossfade_edits(stream, numbers.tolist(), dissolved[rows], is_shown)
 
 
 def _with_mattes(first: Pass, frames: Iterable[np.ndarray], is_wanted: np.ndarray) -> Stream:
@@ -128,7 +128,7 @@ class FileEdit:
     """A checked and planned edit of a part of a video file. Nothing is computed or written yet.
 
     Args:
-        passes: one for each of ``request.each``.
+        passes: one for each of ``request.per_sound``.
         times: start of each frame in seconds from the first frame, followed by the end of the last frame.
         began: time of the first frame in the video.
         spools: the temporary files that hold the masks until :meth:`close`.
@@ -184,7 +184,7 @@ class FileEdit:
             or pass_.region.chosen == SUBJECT
             or pass_.recipe.effect.figures == "followed"
             or isinstance(pass_.footage.mattes, OutlinedMattes)
-            for single, pass_ in zip(self.request.each, self.passes, strict=True)
+            for single, pass_ in zip(self.request.per_sound, self.passes, strict=True)
         )
 
     @property

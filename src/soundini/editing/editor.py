@@ -529,7 +529,7 @@ def edit_file(
     )
     check_layer_folder(request, open_source)
     loaded: list[LoadedSound] = []
-    request = choose_ways(request, any_models=begin.any_models, loaded=loaded)
+    request = choose_ways(request, may_switch_models=begin.may_switch_models, loaded=loaded)
     if begin.fallback:
         warnings.warn(str(begin.fallback), EditWarning, stacklevel=CALLER_STACKLEVEL)
     pack = load_with_objects(request, None if is_named else prior, encoder) if has_objects else None

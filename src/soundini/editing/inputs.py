@@ -26,7 +26,7 @@ from soundini.editing.request.encoder import with_encoder
 from soundini.editing.request.mattes import chosen_mattes, with_mattes
 from soundini.editing.request.part import FootageKey, key_of
 from soundini.editing.request.paths import keyed_path
-from soundini.editing.request.unread import refuse_unread
+from soundini.editing.request.unread import refuse_unused_settings
 from soundini.editing.sounds import LoadedSound, load_sounds, sound_notes, span_of
 from soundini.editing.source import open_source
 from soundini.editing.stems import choosing_stems, dividing, has_stems, prepare_for_stems
@@ -91,9 +91,9 @@ class Reading:
 
 def check_names(request: EditRequest, clip: ClipToMask) -> None:
     """Raise an error for unknown or malformed regions, masks, effects and sound classes. No model is loaded."""
-    refuse_unread(request)
+    refuse_unused_settings(request)
     has_table = request.models in (EMBEDDED, READY_PACK, *LAPTOP_PACKS) and not request.listener
-    for single in request.each:
+    for single in request.per_sound:
         recipe, mask = single.recipe, single.mask
         MaskMaker(clip, recipe, []).check(mask)
         GivenMasks(clip, recipe.region, []).files(mask)
@@ -133,8 +133,10 @@ def reading_edit(
         clip = clip_of(request, reader, reading)
         is_still = isinstance(reader, Photograph)
         notes = list(reader.notes if is_still else _video_notes(request, reader.info))
-        sounds = reading.sounds or [load_sounds(x, reader, whole[0], span) for x in request.each]
-        notes += (note for single in request.each for note in sound_notes(single, reader.info))
+        sounds = reading.sounds or [
+            load_sounds(x, reader, whole[0], span) for x in request.per_sound
+        ]
+        notes += (note for single in request.per_sound for note in sound_notes(single, reader.info))
         check_names(request, clip)
         footage = reading.known[key[0], clip.first, clip.stop] = yield from clip.reading()
         request, passes = yield from planning(
@@ -185,7 +187,7 @@ def planning(
     footage = yield from clip.reading()
     tracks = _hear(request, sounds, decided, footage, load)
     covers_ground = _may_be_fine(request) and any(
-        map(_covers_ground, request.each, tracks, strict=True)
+        map(_covers_ground, request.per_sound, tracks, strict=True)
     )
     if request.recipe.samples_frames or request.recipe.joint.sound_encoder != "auto":
         request = with_encoder(request, load().sound_encoder)
@@ -205,7 +207,7 @@ def planning(
     corrections: dict[object, MaskSpool] = {}
     own_masks = (each.mask for each in (request, *request.also))
     for single, own_mask, track, sound, stored in zip(
-        request.each, own_masks, tracks, sounds, decided, strict=True
+        request.per_sound, own_masks, tracks, sounds, decided, strict=True
     ):
         recipe = single.recipe
         inherited = [text for text in single.mask.keep if text not in own_mask.keep]
@@ -242,7 +244,7 @@ def _hear(
 ) -> list[SoundTrack]:
     """Classify each sound at every frame, reusing earlier results."""
     tracks = []
-    for single, sound, stored in zip(request.each, sounds, decided, strict=True):
+    for single, sound, stored in zip(request.per_sound, sounds, decided, strict=True):
         with _naming_sound(single, request):
             track = track_of(load(), single.recipe, sound.along(footage.times), stored, sound.track)
         tracks.append(prepare_for_stems(track, single.recipe))
@@ -258,7 +260,7 @@ def _edited_frames(
 ) -> np.ndarray:
     """Return whether any sound may change each frame."""
     is_edited = np.zeros(len(footage.frames), bool)
-    for single, track, sound in zip(request.each, tracks, sounds, strict=True):
+    for single, track, sound in zip(request.per_sound, tracks, sounds, strict=True):
         with _naming_sound(single, request):
             driver = (
                 sound.driver.along(*frame_midpoints(footage.times))
@@ -282,7 +284,7 @@ def _preparing_mattes(
     covers_ground: bool,
 ) -> Generator[MaskMade]:
     """Attach to a clip the matte sources that its sounds need."""
-    pairs = list(zip(request.each, tracks, strict=True))
+    pairs = list(zip(request.per_sound, tracks, strict=True))
     yield from _refining_mattes(
         request,
         clip,
@@ -404,7 +406,9 @@ def _refining_mattes(
 
 
 def _follows_figures(request: EditRequest) -> bool:
-    return any(x.recipe.effect.figures == "followed" and not x.mask.object for x in request.each)
+    return any(
+        x.recipe.effect.figures == "followed" and not x.mask.object for x in request.per_sound
+    )
 
 
 def _video_notes(request: EditRequest, info: VideoInfo) -> Iterator[Message]:

@@ -111,7 +111,7 @@ def _sounds(edit: FileEdit) -> Iterator[tuple[str, AlignedSound, float]]:
 
     A driver keeps its recorded level, unless it is its effect's only sound. It is skipped if the main sound already contains it.
     """
-    requests = edit.request.each
+    requests = edit.request.per_sound
     pairs = zip(requests, edit.passes, strict=True)
     given = [(each, pass_) for each, pass_ in pairs if not any(map(each.completes, requests))]
     sounds = [(each.sound, pass_.track.aligned, True) for each, pass_ in given]

@@ -22,7 +22,7 @@ from soundini.editing.request.edit import EditRequest, is_sampled
 from soundini.editing.request.mattes import with_mattes
 from soundini.editing.request.part import QUICK_FRAMES, is_quick_to_read, key_of, part_bounds
 from soundini.editing.request.paths import keyed_path
-from soundini.editing.request.unread import without_unread
+from soundini.editing.request.unread import reset_unused_settings
 from soundini.editing.sounds import LoadedSound, load_sounds, span_of
 from soundini.editing.source import open_source
 from soundini.editing.stems import prepare_for_stems
@@ -110,14 +110,14 @@ class Overview:
             if next(islice(reader.times(), first, None), None) is None:
                 raise no_frame(request.video, request.start)
             # Unused settings cannot be reported yet, because the editing method is not chosen.
-            check_names(without_unread(request, ()), clip_of(request, reader, Reading()))
+            check_names(reset_unused_settings(request, ()), clip_of(request, reader, Reading()))
 
     def load(self) -> list[LoadedSound]:
         """Load the sounds exactly as the edit of the whole part would, so that the edit can reuse them."""
         request = self.request
         with open_source(request) as reader:
             span = span_of(request, reader, *key_of(reader, request.start, request.end)[1:])
-            return [load_sounds(single, reader, span[0], span) for single in request.each]
+            return [load_sounds(single, reader, span[0], span) for single in request.per_sound]
 
     def sounds(self, loaded: Sequence[LoadedSound] = ()) -> list[tuple[AlignedSound, AlignedSound]]:
         """Return a pair (sound, sound that drives its strength) for each sound, aligned with the frames."""
@@ -183,7 +183,7 @@ class Overview:
         keyframes of tracked masks, and to the frame named in ``effect.place`` unless that frame is far away. An object is
         tracked through its entire shot, and the edit later reuses the cached result.
         """
-        requests = self.request.each
+        requests = self.request.per_sound
         if any(single.mask.object or single.mask.corrections for single in requests):
             return None
         tracked = [single.mask.paths for single in requests if single.recipe.region.track]

@@ -182,7 +182,7 @@ class Pass:
 
     @property
     def takes_added(self) -> bool:
-        """Whether ``--add`` can change anything. It cannot if the edit fills the whole frame already."""
+        """Whether adding to the region can change anything. It cannot if the edit fills the whole frame already."""
         chooses = self.drawing and any(each.spot or covered_part(each) for each in self.effects)
         is_placed = self.has_place or any(each.mode != "surface" for each in self.stagings)
         return bool(chooses) or is_placed or self.placements.has_edge

@@ -31,7 +31,9 @@ class ReplannableEdit:
     def planned(self, request: EditRequest, pack: Pack) -> FileEdit:
         """Plan a request that has the same frames and masks as this edit. The result need not be closed."""
         passes = []
-        for number, (alone, before) in enumerate(zip(request.each, self._edit.passes, strict=True)):
+        for number, (alone, before) in enumerate(
+            zip(request.per_sound, self._edit.passes, strict=True)
+        ):
             sound = self._load(number, alone)
             track = track_of(pack, alone.recipe, sound.along(before.footage.times))
             passes.append(

@@ -1,6 +1,6 @@
 """Load the sounds of an edit, and position them on the timeline of its video.
 
-A *driver* is an optional second sound (``--driven-by``) that sets the strength of the effect, while the first says what is
+A *driver* is an optional second sound (``driven_by``) that sets the strength of the effect, while the first says what is
 shown.
 """
 

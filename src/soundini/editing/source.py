@@ -31,7 +31,7 @@ def open_source(request: EditRequest) -> Video:
         return Photograph(request.video, _frames_before(request.end))
     first = _frames_before(request.start or "0")
     Photograph(request.video, first)  # report a bad image before a bad sound
-    ends = [end for single in request.each for end in _ends(single, float(first / FRAME_RATE))]
+    ends = [end for single in request.per_sound for end in _ends(single, float(first / FRAME_RATE))]
     last = max([end for end, is_fixed in ends if is_fixed] or [end for end, _ in ends])
     return Photograph(request.video, max(first + 1, math.ceil(round(last * FRAME_RATE, 3))))
 

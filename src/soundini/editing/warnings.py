@@ -68,7 +68,7 @@ def surprises(pass_: Pass, request: EditRequest, number: int) -> Iterator[Messag
     if pass_.sampler is not None and number == 0:
         yield from pass_.sampler.pack.substitutes()
         yield from _idle_gpu_warning(pass_.recipe)
-    yield from unused_options(pass_, request.each[number].mask)
+    yield from unused_options(pass_, request.per_sound[number].mask)
     yield from _substitutes(pass_)
     if not (pass_.others and pass_.follows_times):  # a bang with its own stem is not noise
         yield from _rumble_warning(pass_.driver)
@@ -88,7 +88,7 @@ def surprises(pass_: Pass, request: EditRequest, number: int) -> Iterator[Messag
             yield from sound_doubts(track)
         return
     yield from sound_doubts(track)
-    if not any(other.completes(request.each[number]) for other in request.each):
+    if not any(other.completes(request.per_sound[number]) for other in request.per_sound):
         is_forced = pass_.recipe.method == "drawn" and request.models == EMBEDDED
         remedy = Option("method", "auto") if is_forced else Option("models", LIGHT_PACK)
         yield from _undrawn(pass_, remedy)

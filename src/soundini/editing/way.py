@@ -32,7 +32,7 @@ from soundini.editing.request.starting import (
     is_tuned,
     named_models,
 )
-from soundini.editing.request.unread import refuse_unread
+from soundini.editing.request.unread import refuse_unused_settings
 from soundini.editing.sounds import LoadedSound
 from soundini.errors import ConfigError, ModelError, Option
 from soundini.models.config import EMBEDDED
@@ -40,26 +40,26 @@ from soundini.models.ready import READY_PACK, find_ready
 from soundini.models.store import LIGHT_PACK, SMALL_PACK
 from soundini.sound.hearing.listener import NO_EFFECT
 from soundini.sound.hearing.table import read_table
-from soundini.sound.track.hearing import is_drawn, listen, says_undrawn
+from soundini.sound.track.hearing import is_drawn, listen, names_undrawn_class
 from soundini.sound.track.passages import Passage, passages
 
 
 def choose_ways(
     request: EditRequest,
     *,
-    any_models: bool = True,
+    may_switch_models: bool = True,
     hears: bool = True,
     offer: Offer | None = None,
     loaded: list[LoadedSound] | None = None,
 ) -> EditRequest:
     """Return a request with the models and settings that its sounds need. ``way_of`` reads the decision from the result.
 
-    A named effect or material takes precedence over the sound's class. If all materials are ready-made, none is sampled. A sound
-    that can only partly be drawn is added a second time, to paint its other passages; without CLIP, these stay unedited. The
-    embedded models cannot sample, so a sampling method always replaces them.
+    A named effect or material takes precedence over the sound's class. If all materials are ready-made, none is sampled. If only
+    some passages of a sound have a drawn effect, a second entry is added that gives the rest a material; without CLIP, the rest
+    stays unedited. If the method needs diffusion, the embedded models are always replaced by a pack that has it.
 
     Args:
-        any_models: whether the models may change. If not, no sound is classified, and unsupported options raise.
+        may_switch_models: whether the models may change. If not, no sound is classified, and unsupported options raise.
         hears: whether the sounds are files that can be classified. If not, only named effects and materials are considered.
         loaded: an output list for the classified sounds, filled if they will be drawn, so that the edit can reuse them.
 
@@ -71,29 +71,31 @@ def choose_ways(
             x if _is_made_for(x, pack) else carried_over(x, EMBEDDED, pack) for x in request.recipes
         ]
         request = EditRequest.model_validate(dict(request.with_recipes(recipes), models=pack))
-        any_models = False
+        may_switch_models = False
     recipes = [
-        _with_names_resolved(recipe, single, any_models=any_models)
-        for single, recipe in zip(request.each, request.recipes, strict=True)
+        _with_names_resolved(recipe, single, may_switch_models=may_switch_models)
+        for single, recipe in zip(request.per_sound, request.recipes, strict=True)
     ]
     request = request.with_recipes(recipes)
-    if not any_models:
+    if not may_switch_models:
         return request
-    ways: list[Way | None] = [_asked_way(single) for single in request.each]
+    ways: list[Way | None] = [_asked_way(single) for single in request.per_sound]
     if any(way == "material" and r.guidance.words for way, r in zip(ways, recipes, strict=True)):
-        ways = [_way_beside_material(single) for single in request.each]
+        ways = [_way_beside_material(single) for single in request.per_sound]
     elif "paper" in ways:
         return request
     sounds = _hear(request, ways) if hears and None in ways else []
     heard = [passages(x.track) if x.track else [] for x in sounds] or [[] for _ in ways]
-    named = [single for single, way in zip(request.each, ways, strict=True) if way == "material"]
+    named = [
+        single for single, way in zip(request.per_sound, ways, strict=True) if way == "material"
+    ]
     undrawn = [
         single
-        for single, sound_passages in zip(request.each, heard, strict=True)
+        for single, sound_passages in zip(request.per_sound, heard, strict=True)
         if _needs_material(sound_passages)
     ]
     if not named and not undrawn:
-        refuse_unread(request)  # before the sampling settings are dropped
+        refuse_unused_settings(request)  # before the sampling settings are dropped
         has_text = any(recipe.guidance.words for recipe in recipes)  # a text affects the class
         if loaded is not None and request.models == EMBEDDED and not has_text:
             loaded += sounds
@@ -108,14 +110,14 @@ def choose_ways(
         return _with_models(LIGHT_PACK, request, ways, heard)
     found = [each for sound_passages in heard for each in sound_passages]
     if named or not ([] in heard or any(each.weight and is_drawn(each.effect) for each in found)):
-        raise _needs_clip(named, found, missing["remedy"])
+        raise _missing_clip_error(named, found, missing["remedy"])
     return request
 
 
-def _with_names_resolved(recipe: Recipe, single: EditRequest, *, any_models: bool) -> Recipe:
+def _with_names_resolved(recipe: Recipe, single: EditRequest, *, may_switch_models: bool) -> Recipe:
     """Move the name of a material to the text, and that of an effect to ``effect.name``, wherever it was given.
 
-    If there is a sound, a name that is both, such as snow, means the effect, unless the region is an object.
+    Some names, such as snow, are both an effect and a material. With a sound, the effect is used unless an object is selected.
 
     Raises:
         ConfigError: the text would not be shown.
@@ -137,7 +139,9 @@ def _with_names_resolved(recipe: Recipe, single: EditRequest, *, any_models: boo
         )
     if not name and not recipe.sound.heard_as and (effect := effect_named(words)):
         is_drawing = not is_sampled(recipe, models)
-        is_painted = is_ready and any_models and not needs_object and recipe.method != "drawn"
+        is_painted = (
+            is_ready and may_switch_models and not needs_object and recipe.method != "drawn"
+        )
         if (is_drawing and not is_painted) or (models == READY_PACK and not is_ready):
             return recipe.replace(effect__name=effect, guidance__text="")
     if is_ready and recipe.method == "drawn":
@@ -146,7 +150,11 @@ def _with_names_resolved(recipe: Recipe, single: EditRequest, *, any_models: boo
             words=words,
             option=Option("method", "drawn"),
         )
-    if models == EMBEDDED and not any_models and _names_material(recipe, has_sound=has_sound):
+    if (
+        models == EMBEDDED
+        and not may_switch_models
+        and _names_material(recipe, has_sound=has_sound)
+    ):
         raise ConfigError(
             "{words!r} is a material, which the embedded models cannot paint; use {option}",
             words=words,
@@ -199,7 +207,7 @@ def _depends_on_sound(single: EditRequest) -> bool:
     recipe = single.recipe
     if not single.sound or recipe.method == "drawn" or recipe.effect.name:
         return False
-    return not recipe.sound.heard_as or says_undrawn(recipe.sound)
+    return not recipe.sound.heard_as or names_undrawn_class(recipe.sound)
 
 
 def _hear(request: EditRequest, ways: Sequence[Way | None]) -> list[LoadedSound]:
@@ -239,7 +247,9 @@ def _with_models(
     """Return a request for other models, with the settings that suit the way of each sound."""
     recipes, added = [], []
     masks = (request.mask, *(more.mask for more in request.also))  # without inherited ``keep``
-    for single, way, sound_passages, mask in zip(request.each, ways, heard, masks, strict=True):
+    for single, way, sound_passages, mask in zip(
+        request.per_sound, ways, heard, masks, strict=True
+    ):
         is_partly_drawn = any(
             e.weight and e.effect != NO_EFFECT and not e.is_sampled for e in sound_passages
         )
@@ -261,7 +271,9 @@ def _with_models(
     return request.model_copy(update={"models": models, "also": (*request.also, *added)})
 
 
-def _needs_clip(named: Sequence[EditRequest], heard: Sequence[Passage], remedy: str) -> ModelError:
+def _missing_clip_error(
+    named: Sequence[EditRequest], heard: Sequence[Passage], remedy: str
+) -> ModelError:
     unready = [single for single in named if not _has_ready_material(single)]
     undrawn = [each for each in heard if each.is_sampled]
     if unready or not undrawn:

@@ -170,7 +170,7 @@ def _with_traces(
 ) -> ReplannableEdit:
     """Replace the region of each sound that has a tracked object by the mattes of that object."""
     passes = []
-    for sound_pass, single, trace in zip(edit.passes, request.each, traces, strict=True):
+    for sound_pass, single, trace in zip(edit.passes, request.per_sound, traces, strict=True):
         if trace is not None:
             edge = edge_settings(single.mask, single.recipe.region)
             masks, boxes = trace.masks(sound_pass.footage.frames, edge)
@@ -183,10 +183,12 @@ def _with_traces(
 
 
 def _masks_key(form: EditForm, request: EditRequest, *, is_draft: bool) -> Hashable:
-    masks = [single.model_dump_json(include=_MASK_FIELDS) for single in form.each]
+    masks = [single.model_dump_json(include=_MASK_FIELDS) for single in form.per_sound]
     regions = [recipe.region.model_dump_json() for recipe in request.recipes]
-    objects = [is_traced or x.object for x, is_traced in zip(form.each, form.traced, strict=True)]
-    sounds = [(single.sound, single.heard_as) for single in form.each if single.generate]
+    objects = [
+        is_traced or x.object for x, is_traced in zip(form.per_sound, form.traced, strict=True)
+    ]
+    sounds = [(single.sound, single.heard_as) for single in form.per_sound if single.generate]
     return *masks, *regions, *objects, *sounds, request.end, is_draft
 
 

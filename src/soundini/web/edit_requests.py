@@ -43,7 +43,7 @@ def edit_request(
         folder: where the output and masks are written.
     """
     sounds = []
-    for single, recipe in zip(form.each, recipes, strict=True):
+    for single, recipe in zip(form.per_sound, recipes, strict=True):
         sound = str(files[single.sound].path) if single.sound in files else single.sound
         if form.is_described and single.description is None:
             recipe = recipe.replace(method="drawn")
@@ -62,7 +62,7 @@ def edit_request(
         **dict(first),
     )
     # No silence is skipped here: the form has the offsets that the page shows on its timeline.
-    request = choose_ways(keeping_silence(request), any_models=False)
+    request = choose_ways(keeping_silence(request), may_switch_models=False)
     if request.models not in (form.pack(models), SMALL_PACK):
         with blaming("preset"):
             raise ConfigError(
@@ -81,7 +81,7 @@ def job_label(form: EditForm, label_of: Callable[[str], str]) -> str:
     with blaming("video"):
         video = label_of(form.video)
     sounds, choices = [], []
-    for single in form.each:
+    for single in form.per_sound:
         with blaming("sound"):
             sound = "" if single.sound in (SELF, NO_SOUND) else label_of(single.sound)
         heard_as = single.heard_as if single.heard_as.isidentifier() else ""
@@ -96,12 +96,12 @@ def job_label(form: EditForm, label_of: Callable[[str], str]) -> str:
 
 def check_masks(form: EditForm, files: Mapping[str, StoredFile], facts: VideoFacts) -> None:
     """Raise an error if a painted mask has another size than the video, or a shape is outside it."""
-    for single in form.each:
+    for single in form.per_sound:
         if single.object is not None and not facts.is_photograph:
             parse_marks(single.object, facts.size)
     for kind, text in _drawn_shapes(form).items():
         shape_mask(kind, text, facts.size)
-    for file in (files[mask.file] for single in form.each for mask in single.painted):
+    for file in (files[mask.file] for single in form.per_sound for mask in single.painted):
         width, height = picture_size(file.path)
         if (width, height) != (facts.width, facts.height) and not facts.is_photograph:
             raise MaskError(

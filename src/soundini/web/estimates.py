@@ -110,7 +110,7 @@ class Estimator:
         if form.is_generated:
             sampling = sum(
                 self._take_seconds(recipe, edit.span, facts.frame_rate)
-                for single, recipe in zip(form.each, edit.recipes, strict=True)
+                for single, recipe in zip(form.per_sound, edit.recipes, strict=True)
                 if single.generate and not has_samples
             )
             return self._corrections.get("take", 1.0) * ((seconds or 0.0) + sampling)
@@ -136,7 +136,7 @@ class Estimator:
                 stages.append(_FIGURE_TRACKING)
         elif load_network():
             stages += [_OBJECT_TRACKING] * (untracked or recipe.effect.figures == "followed")
-        for single in form.each:
+        for single in form.per_sound:
             is_drawn = single.description is None
             if is_drawn:
                 stages += [_FULL_SIZE_DRAWING, (_EXPORT_FACTOR * processor_seconds, 0.0)]
@@ -152,7 +152,7 @@ class Estimator:
             return slowness() * (loading + frames * work / self._speedup)
         seconds = work * wall_seconds / processor_seconds
         if is_sampled(recipe, self._models) and not form.is_described:
-            prior_seconds = self._prior_seconds(recipe, is_take=False) * len(form.each)
+            prior_seconds = self._prior_seconds(recipe, is_take=False) * len(form.per_sound)
             seconds += prior_seconds / stride_at(recipe.window, _USUAL_FRAME_RATE)
         return self._drawing_correction * frames * seconds
 

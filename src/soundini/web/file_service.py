@@ -23,7 +23,7 @@ from soundini.scene.objects.following import ObjectNetwork, load_network
 from soundini.scene.parser import load_parser
 from soundini.sound.hearing.listener import NO_EFFECT
 from soundini.sound.hearing.triggers import all_triggers
-from soundini.sound.track.names import sayable
+from soundini.sound.track.names import nameable_classes
 from soundini.web.browser_copies import playable_upload
 from soundini.web.errors import hiding_paths
 from soundini.web.lru_cache import LruCache
@@ -57,7 +57,7 @@ class FileService:
         with self._loading:
             if self.models == EMBEDDED:
                 return tuple(sorted({NO_EFFECT, *all_triggers()}))
-            return sayable(sound_classes(self.models))
+            return nameable_classes(sound_classes(self.models))
 
     @cached_property
     def effects(self) -> list[EffectEntry]:

@@ -225,7 +225,7 @@ class EditForm(FurtherSound):
             or x.add
             or x.keep
             or (x.is_described and not (x.object or x.masks))
-            for x in self.each
+            for x in self.per_sound
         )
 
     @property
@@ -264,12 +264,12 @@ class EditForm(FurtherSound):
     def files(self) -> list[str]:
         """Ids of all files in the form."""
         named = [self.video]
-        for form in self.each:
+        for form in self.per_sound:
             named += [form.sound, *(mask.file for mask in form.painted)]
         return [name for name in named if name not in ("", "self")]
 
     @property
-    def each(self) -> tuple[EditForm, ...]:
+    def per_sound(self) -> tuple[EditForm, ...]:
         """A single-sound form for each of the sounds."""
         first = self.model_copy(update={"also": ()})
         shared = tuple(
@@ -301,12 +301,17 @@ def refuse_incomplete(form: EditForm) -> None:
         if not form.video:
             raise ConfigError("choose a video first")
     with blaming("sound"):
-        if not all(single.sound or single.effect or single.description for single in form.each):
+        if not all(
+            single.sound or single.effect or single.description for single in form.per_sound
+        ):
             raise ConfigError("choose a sound first, or the video's own")
     with blaming("description"):
-        if any(single.generate and single.description is None for single in form.each):
+        if any(single.generate and single.description is None for single in form.per_sound):
             raise ConfigError("give a description to generate; an empty one stands for the sound")
-        if len({single.generate for single in form.each if single.description is not None}) > 1:
+        if (
+            len({single.generate for single in form.per_sound if single.description is not None})
+            > 1
+        ):
             raise ConfigError(
                 "a material and diffusion do not go into one edit; download one, and edit that video"
             )
@@ -332,7 +337,7 @@ def settings_of(form: EditForm) -> dict[str, Any]:
 
 def recipe_of(form: EditForm, limits: Limits, models: str, prior: str = "") -> Recipe:
     """Build the recipe of a form's first sound. ``models`` and ``prior`` (for ``generate``) are the server's."""
-    first = form.each[0]
+    first = form.per_sound[0]
     pack = first.pack(models)
     preset = preset_for(pack, first.preset or preset_of(pack), prior if form.generate else "")
     recipe = with_values(preset, settings_of(form))

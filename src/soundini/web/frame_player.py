@@ -204,7 +204,7 @@ class FramePlayer:
 
         numbers_file = folder / "frames"
         if not numbers_file.is_file():
-            keyframes = (mask.frame for x in form.each if x.tracks for mask in x.masks)
+            keyframes = (mask.frame for x in form.per_sound if x.tracks for mask in x.masks)
             if form.at in keyframes and not form.is_described and not any(preview.traces):
                 yield from self._draw_keyframe(form, preview_request(preview.request))
             write_atomically(numbers_file, " ".join(map(str, planned().frames)))
@@ -300,7 +300,9 @@ class FramePlayer:
 
     def _plan(self, preview: Preview) -> PreviewEdit:
         form = preview.form
-        request = preview_request(preview.request, [x.description is not None for x in form.each])
+        request = preview_request(
+            preview.request, [x.description is not None for x in form.per_sound]
+        )
         pack = self._open_pack(preview.request) if form.is_described else None
         refuse_while_installing(request)
         with self._drawing:

@@ -108,7 +108,7 @@ class ResolvedForm:
 
     @cached_property
     def recipes(self) -> list[Recipe]:
-        return [self.recipe, *map(self._recipe_of, self.form.each[1:])]
+        return [self.recipe, *map(self._recipe_of, self.form.per_sound[1:])]
 
     def _recipe_of(self, form: EditForm) -> Recipe:
         with blaming("settings"):

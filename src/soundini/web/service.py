@@ -22,7 +22,7 @@ from soundini.editing.models import ModelCache, load_listener
 from soundini.editing.overview import Overview
 from soundini.editing.request import mattes
 from soundini.editing.request.edit import EditRequest, is_sampled, preset_for
-from soundini.editing.request.unread import refuse_unread
+from soundini.editing.request.unread import refuse_unused_settings
 from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import ConfigError, ModelError, SoundiniError, UnheardError
 from soundini.events import EditDone, FileDone
@@ -172,7 +172,7 @@ class EditService(ResultService):
             draft: whether to skip the scene analysis.
         """
         edit = self.resolve(owner, form).with_end()
-        edit = edit.with_form(edit.form.each[0])
+        edit = edit.with_form(edit.form.per_sound[0])
         edit = edit.with_fields(generate=True, preset=PIPELINE, description=form.description or "")
         refuse_incomplete(edit.form)
         edit.check_masks()
@@ -244,13 +244,13 @@ class EditService(ResultService):
         """Count for each sound its objects that are still to be tracked."""
         return [
             sum(not self._objects.is_followed(edit.part[1], marks) for marks in single.objects)
-            for single in edit.form.each
+            for single in edit.form.per_sound
         ]
 
     def outline(self, owner: str, form: EditForm, *, fine: bool = False) -> np.ndarray:
         """Return the mask of the first sound in frame ``form.at``, ``uint8 [H, W]``, without waiting for tracking."""
         if form.sound or form.effect or form.description:
-            first = self._resolve_as_job(owner, form).form.each[0]
+            first = self._resolve_as_job(owner, form).form.per_sound[0]
             with self._preview(owner, first, draft=True, is_shown=False) as preview:
                 matte = (self._fine_player if fine else self._player).region(preview)
         else:
@@ -341,10 +341,10 @@ class EditService(ResultService):
         draft: bool = False,
     ) -> Marks:
         """Return the onsets of one sound's effect, and with ``handle`` its position in frame ``form.at``."""
-        if sound >= len(form.each):
+        if sound >= len(form.per_sound):
             raise ConfigError("this edit has no sound {number}; count them from 0", number=sound)
         form = self._resolve_as_job(owner, form).form
-        is_generated, single = form.is_generated, form.each[sound]
+        is_generated, single = form.is_generated, form.per_sound[sound]
         if single.generate:  # a sampled fire has the same position as a drawn one
             if not self.clip.is_ready():  # the example plays without CLIP
                 return Marks()
@@ -387,7 +387,7 @@ class EditService(ResultService):
             with_end = edit.with_fields(end=request.end)
             traces = [
                 self._trace(with_end, single.object) if is_traced else None
-                for single, is_traced in zip(form.each, form.traced, strict=True)
+                for single, is_traced in zip(form.per_sound, form.traced, strict=True)
             ]
             for trace in filter(None, () if draft else traces):
                 deque(self._follow(trace), 0)
@@ -406,14 +406,14 @@ class EditService(ResultService):
         edit.check_masks()
         self._materials(edit)
         with hiding_paths(edit.labels), blaming("settings"):
-            refuse_unread(edit.request_without_masks())
+            refuse_unused_settings(edit.request_without_masks())
         self.uploads.refuse_if_full()
         form, silence_notes = (form, []) if is_placed else without_silence(edit)
         return self.queue.enter(owner, form, label, (*notes, *silence_notes))
 
     def _check_names(self, edit: ResolvedForm) -> None:
         """Refuse the names of effects and sounds that the server does not know."""
-        for single, recipe in zip(edit.form.each, edit.recipes, strict=True):
+        for single, recipe in zip(edit.form.per_sound, edit.recipes, strict=True):
             with blaming("effect"):
                 if (name := recipe.effect.name) and find_ready(name):
                     # This raises the request's own error, which explains where a material's name belongs.
@@ -449,7 +449,7 @@ class EditService(ResultService):
                     "a description needs CLIP, which is not installed; download it first"
                 )
             find_job = partial(self.queue.find, edit.owner)
-            return [find_material(x, find_job, is_required=are_required) for x in form.each]
+            return [find_material(x, find_job, is_required=are_required) for x in form.per_sound]
 
     def _run(self, job: LiveJob) -> Generator[JobEvent]:
         """Run a job in the queue's thread."""

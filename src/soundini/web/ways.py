@@ -28,10 +28,10 @@ def with_way(form: EditForm, models: str | None) -> tuple[EditForm, tuple[Messag
     start = _default_start(form, models).here()
     if start.fallback is not None:
         return form.model_copy(update={"preset": "fast"}), (start.fallback,)
-    if start.models != SMALL_PACK or not any(map(_can_be_sampled, form.each)):
+    if start.models != SMALL_PACK or not any(map(_can_be_sampled, form.per_sound)):
         return form, ()
     generated = {"generate": True, "description": ""}
-    form = update_sounds(form, [generated if _can_be_sampled(x) else {} for x in form.each])
+    form = update_sounds(form, [generated if _can_be_sampled(x) else {} for x in form.per_sound])
     return form.model_copy(update={"preset": form.preset or PIPELINE}), ()
 
 
@@ -48,7 +48,7 @@ def _default_start(form: EditForm, models: str | None) -> Start:
     if form.is_described or form.is_generated or form.film:
         return Start()
     with blaming("settings"):
-        sounds = [Asked(bool(single.sound), settings_of(single)) for single in form.each]
+        sounds = [Asked(bool(single.sound), settings_of(single)) for single in form.per_sound]
         return start_of(sounds, models, form.preset or None)
 
 
@@ -71,7 +71,7 @@ def without_silence(edit: ResolvedForm) -> tuple[EditForm, list[Message]]:
     """Give each recording that opens with silence a ``sound.offset``. Also return a note for each."""
     changes, notes = [], []
     for sound, single in zip(
-        edit.form.all_sounds, map(edit.with_form, edit.form.each), strict=True
+        edit.form.all_sounds, map(edit.with_form, edit.form.per_sound), strict=True
     ):
         offset = []
         if seconds := opening_silence(single):

@@ -54,11 +54,11 @@ class Measure:
             raise ConfigError("that recipe names no video; name the one written next to the output")
         request = record.request
         classes = _sound_classes(self.sound_class or "")
-        if len(classes) > len(request.each):
+        if len(classes) > len(request.per_sound):
             raise ConfigError(
                 "{given} sound classes for an edit with {count} sounds; leave some out",
                 given=len(classes),
-                count=len(request.each),
+                count=len(request.per_sound),
             )
         unchanged = file_hash(self.video) == record.output.get("sha256")
         if not unchanged:
@@ -68,12 +68,12 @@ class Measure:
         judge = open_judge(download=False)
         seams = record.seams if unchanged else None
         contents = []
-        for number, effect in enumerate(request.each):
+        for number, effect in enumerate(request.per_sound):
             sound = classes[number] if number < len(classes) else None
             measures = self._measure(request, number, sound, judge)
             if number > 0:
                 print()
-            if len(request.each) > 1:
+            if len(request.per_sound) > 1:
                 print(f"sound {number + 1}: {effect.sound}")
             print(_table(measures, seams))
             summaries = {name: getattr(measures, name) for name in _SUMMARIES}

@@ -1,7 +1,7 @@
 """Train the *ear*, our sound classifier, for ``soundini train ear``.
 
 Its network is first distilled from the *teacher*, YAMNet. Then the network is frozen, and a linear head is fitted on the labels.
-A prediction is correct (``right``) if an edit would show the same subject for it as for the label.
+A prediction is correct (``right``) if the predicted class gets the same effect or material as the label.
 """
 
 import json

@@ -205,7 +205,7 @@ def test_a_batch_takes_a_prior_beside_its_file(place):
     (place / "jobs.yaml").write_text("video: street.mp4\nsound: fire.wav\nprior: model\n")
     (row,) = read_batch(place / "jobs.yaml").rows
     assert (row.edit.prior, row.edit.models) == (str(place / "model"), "paper-small")
-    assert (row.edit.recipe.sampling.steps, row.any_models) == (3, False)
+    assert (row.edit.recipe.sampling.steps, row.may_switch_models) == (3, False)
 
 
 def test_a_server_generates_with_its_own_prior_and_no_other(place, turbo):

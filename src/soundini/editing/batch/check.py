@@ -136,7 +136,7 @@ class RowChecker:
                 return replace(row, problem=row.strength_error)
             # Choosing the method classifies the sound, which is slow, so finished rows skip it if they can.
             if earlier is None:
-                chosen = self._choose_ways(row.edit, any_models=row.any_models)
+                chosen = self._choose_ways(row.edit, may_switch_models=row.may_switch_models)
                 chosen = chosen.model_copy(update={x: getattr(row.edit, x) for x in OUTPUT_FIELDS})
                 if chosen != row.edit:
                     row, earlier = replace(row, request=chosen), find_earlier(chosen)
@@ -163,7 +163,7 @@ class RowChecker:
                 fallback, is_drawn = None, "paper" not in job.ways
         request = row.drawn_request if is_drawn else row.request
         return replace(
-            row, request=request, drawn_request=None, any_models=is_drawn, fallback=fallback
+            row, request=request, drawn_request=None, may_switch_models=is_drawn, fallback=fallback
         )
 
     def _make_forecast(self, request: EditRequest) -> Forecast:

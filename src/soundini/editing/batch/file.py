@@ -196,7 +196,7 @@ def _make_template(recipe_name: str, settings: RowSettings, place: Place) -> _Te
 
     row = Row(
         recipe_file=file,
-        any_models=start.any_models,
+        may_switch_models=start.may_switch_models,
         dropped=tuple(dropped),
         strength_error=strength_error,
     )

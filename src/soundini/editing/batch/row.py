@@ -66,7 +66,7 @@ class Row:
         recipe_file: the file that its settings were read from.
         problem: why it cannot be edited.
         number: counted from 1.
-        any_models: whether the check may choose the models.
+        may_switch_models: whether the check may choose the models.
         dropped: the settings of the row or of its recipe file that no longer exist.
         drawn_request: the fallback edit with the preset ``fast``, if ``request`` uses the paper's method only by default. The
             check keeps one of the two.
@@ -81,7 +81,7 @@ class Row:
     recipe_file: Path | None = None
     problem: Message | None = None
     number: int = 0
-    any_models: bool = False
+    may_switch_models: bool = False
     dropped: tuple[str, ...] = ()
     drawn_request: EditRequest | None = None
     strength_error: Message | None = None

@@ -222,7 +222,7 @@ class Job:
             layer = request.layer if request.has_film else output.absolute()
             request = request.model_copy(update={"output": output.absolute(), "layer": layer})
         self._refuse_changes(changed_names(inputs, hash_inputs(request)))
-        numbers = range(len(request.each))
+        numbers = range(len(request.per_sound))
         decided = [read_decided(self.folder / WINDOWS, n, record.frames) for n in numbers]
         as_recorded = keeping_silence(request) if played_silence(record.versions) else request
         edit = yield from preparing_edit(as_recorded, pack, decided=decided)

@@ -1,6 +1,6 @@
 """Read the masks that a user gives as shapes, files or arrays, and hold them still or track them through their shots.
 
-A *correction* is a mask for ``--keep`` or ``--add``.
+A *correction* is a mask of something that the user keeps or adds.
 """
 
 from collections.abc import Callable, Collection, Generator, Iterator, Mapping

@@ -45,14 +45,14 @@ class Start:
     """The models and the preset to which the options of an edit are applied, see :func:`start_of`. None means undecided.
 
     Args:
-        any_models: whether :func:`~soundini.editing.way.choose_ways` may switch to other models.
+        may_switch_models: whether :func:`~soundini.editing.way.choose_ways` may switch to other models.
         is_default: whether the paper's method was chosen only because nothing else was asked for.
         fallback: the warning if this machine cannot run the default method, with the command that installs it.
     """
 
     models: str | None = None
     preset: str | None = None
-    any_models: bool = True
+    may_switch_models: bool = True
     is_default: bool = False
     fallback: Message | None = None
 
@@ -66,7 +66,7 @@ class Start:
         return Start(fallback=note)
 
 
-DEFAULT = Start(SMALL_PACK, PIPELINE, any_models=False, is_default=True)
+DEFAULT = Start(SMALL_PACK, PIPELINE, may_switch_models=False, is_default=True)
 """The start of an edit that names no method, effect or material."""
 
 
@@ -108,7 +108,7 @@ def start_of(
         named = SMALL_PACK
     if named:
         has_stored_prior = stored and stored.get("prior") and not models
-        return Start(None if has_stored_prior else named, preset, any_models=False)
+        return Start(None if has_stored_prior else named, preset, may_switch_models=False)
     if stored:
         draws = stored_models == SMALL_PACK and preset in PLAIN_PRESETS and not names_method
         return Start(EMBEDDED if draws else None, preset)

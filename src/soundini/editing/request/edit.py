@@ -252,7 +252,7 @@ class EditRequest(Section):
         return self.video if self.sound in (SELF, NO_SOUND) else Path(self.sound)
 
     @property
-    def each(self) -> tuple[EditRequest, ...]:
+    def per_sound(self) -> tuple[EditRequest, ...]:
         """One single-sound request for each of the sounds, in order."""
         single = self.model_copy(update={"also": ()})
         return (
@@ -322,7 +322,7 @@ class EditRequest(Section):
         A recorded edit that was fitted to a memory limit stores the chosen values instead of the limit and of ``auto``. Such
         differences are ignored.
         """
-        pairs = list(zip(self.absolute().each, recorded.absolute().each, strict=False))
+        pairs = list(zip(self.absolute().per_sound, recorded.absolute().per_sound, strict=False))
         return len(self.also) == len(recorded.also) and all(
             asked.model_copy(update={"recipe": _resolved_like(asked.recipe, stored.recipe)})
             == stored

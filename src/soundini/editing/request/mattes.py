@@ -25,7 +25,9 @@ def fills_outlines(recipe: Recipe, mask: MaskRequest, models: str) -> bool:
 
 def needs_fine(request: EditRequest, *, covers_ground: bool = False) -> bool:
     """Return whether any sound :func:`fills_outlines`, or has an effect that covers the ground."""
-    return covers_ground or any(fills_outlines(r.recipe, r.mask, r.models) for r in request.each)
+    return covers_ground or any(
+        fills_outlines(r.recipe, r.mask, r.models) for r in request.per_sound
+    )
 
 
 def chosen_mattes(asked: str, is_needed: bool, notes: list[Message]) -> str:

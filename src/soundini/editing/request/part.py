@@ -1,4 +1,4 @@
-"""Turn ``--start`` and ``--end`` into the range of frames that is edited, which is called the *part*."""
+"""Turn a request's ``start`` and ``end`` into the range of frames that is edited, which is called the *part*."""
 
 from collections.abc import Callable
 from itertools import takewhile

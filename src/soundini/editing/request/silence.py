@@ -62,7 +62,7 @@ def keeping_silence(request: EditRequest) -> EditRequest:
                 return single.recipe.replace(sound__begin="0s")
         return single.recipe
 
-    return request.with_recipes([*map(kept, request.each)])
+    return request.with_recipes([*map(kept, request.per_sound)])
 
 
 @once_per_file()

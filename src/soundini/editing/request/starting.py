@@ -19,7 +19,7 @@ from soundini.editing.request.edit import (
     preset_for,
 )
 from soundini.editing.request.encoder import with_auto_encoder
-from soundini.editing.request.unread import without_unread
+from soundini.editing.request.unread import reset_unused_settings
 from soundini.models.advice import SURROUNDINGS
 from soundini.models.config import EMBEDDED
 from soundini.models.hub import LISTENERS, PRIORS, pinned
@@ -94,7 +94,7 @@ def starting_fields(
 def for_other_way(request: EditRequest, given: Collection[str]) -> EditRequest:
     """Reset the stored settings that have become unused, if the ``given`` options change what is shown."""
     is_other = any(name in given for name in (*SUBJECTS, "method"))
-    return without_unread(request, given) if is_other else request
+    return reset_unused_settings(request, given) if is_other else request
 
 
 def changes_of(recipe: Recipe, models: str) -> dict[str, Any]:

@@ -15,9 +15,9 @@ from soundini.models.store import LIGHT_PACK
 _READERS = {"effect": "a drawn effect", "material": "a material"}
 
 
-def refuse_unread(request: EditRequest) -> None:
+def refuse_unused_settings(request: EditRequest) -> None:
     """Raise a :class:`ConfigError` for a changed setting that no sound of an edit reads. Later sounds inherit from the first."""
-    for single in request.each:
+    for single in request.per_sound:
         if unread := _unread(single, request):
             way = way_of(single.recipe, single.models)
             raise ConfigError(
@@ -27,10 +27,10 @@ def refuse_unread(request: EditRequest) -> None:
             )
 
 
-def without_unread(request: EditRequest, given: Collection[str]) -> EditRequest:
+def reset_unused_settings(request: EditRequest, given: Collection[str]) -> EditRequest:
     """Reset the unread settings of a stored recipe to their preset's values, except those that the user has just ``given``."""
     recipes = []
-    for single in request.each:
+    for single in request.per_sound:
         unread = [name for name in _unread(single, request) if name not in given]
         preset = (
             preset_for(single.models, single.recipe.preset, single.prior)
@@ -45,7 +45,7 @@ def _unread(single: EditRequest, request: EditRequest) -> list[str]:
     return [
         name
         for name, value in _changes(single).items()
-        if not any(_reads(x, name) and setting(x.recipe, name) == value for x in request.each)
+        if not any(_reads(x, name) and setting(x.recipe, name) == value for x in request.per_sound)
     ]
 
 

@@ -8,51 +8,51 @@ import numpy as np
 from soundini.rendering.compositing.stream import Frame, Stream
 
 
-def through_dissolves(
-    stream: Stream, numbers: Sequence[int], dissolved: np.ndarray, is_shown: np.ndarray
+def crossfade_edits(
+    stream: Stream, numbers: Sequence[int], incoming_weight: np.ndarray, is_edited: np.ndarray
 ) -> Stream:
     """Cross-fade the edits of two shots through each dissolve, with the same weights as the footage.
 
-    Each frame was edited as part of the shot that dominates it. The other shot's edit (edited minus source) is frozen at its
-    frame nearest to the middle of the dissolve. So the first half of a dissolve is buffered until the middle arrives.
+    Each frame was edited as part of the shot that dominates it. For the other shot, the residual (edited minus source) of its
+    frame nearest to the midpoint is reused. So the first half of a dissolve is buffered until the middle arrives.
 
     Args:
         numbers: the frames' numbers in the video. A preview skips some frames.
-        dissolved: the weight of the later shot in each frame of a dissolve, and 0 in all other frames.
-        is_shown: whether a sound edits each frame. The other frames get nothing of the other shot's edit.
+        incoming_weight: the weight of the later shot in each frame of a dissolve, and 0 in all other frames.
+        is_edited: whether a sound edits each frame. An unedited frame is not blended with the neighbouring shot's edit.
     """
 
-    def mix(frame: Frame, row: int, other_change: np.ndarray | None) -> Frame:
-        share = np.float32(max(dissolved[row], 1 - dissolved[row]))
+    def mix(frame: Frame, index: int, other_change: np.ndarray | None) -> Frame:
+        share = np.float32(max(incoming_weight[index], 1 - incoming_weight[index]))
         edited = frame.seen.picture + share * _change(frame)
-        if other_change is not None and is_shown[row]:
+        if other_change is not None and is_edited[index]:
             edited += (1 - share) * other_change
         edited = edited.round().clip(0, 255).astype(np.uint8)
-        return replace(frame, edited=edited).hiding_less(float(share))
+        return replace(frame, edited=edited).with_scaled_occlusion(float(share))
 
     def release(other_change: np.ndarray | None) -> Iterator[Frame]:
         while waiting:
             yield mix(*waiting.pop(0), other_change)
 
     waiting: list[tuple[Frame, int]] = []
-    outgoing, row = None, 0
+    outgoing, index = None, 0
     for item in stream:
         if not isinstance(item, Frame):
             yield item
             continue
-        if not dissolved[row] or numbers[row] != numbers[row - 1] + 1:
+        if not incoming_weight[index] or numbers[index] != numbers[index - 1] + 1:
             yield from release(None)
             outgoing = None
-        if not dissolved[row]:
+        if not incoming_weight[index]:
             yield item
-        elif dissolved[row] < 0.5:
-            waiting.append((item, row))
+        elif incoming_weight[index] < 0.5:
+            waiting.append((item, index))
         else:
             if waiting:
                 outgoing = _change(waiting[-1][0])
                 yield from release(_change(item))
-            yield mix(item, row, outgoing)
-        row += 1
+            yield mix(item, index, outgoing)
+        index += 1
     yield from release(None)
 
 

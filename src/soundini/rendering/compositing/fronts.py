@@ -66,7 +66,7 @@ def between_fronts(
         frame = _with_surf(frame, alpha)
     alpha = cv2.resize(alpha, frame.mask.shape[::-1])
     edited = cv2.blendLinear(frame.edited, frame.source, alpha, 1 - alpha)
-    return replace(frame, edited=edited).hiding_less(alpha)
+    return replace(frame, edited=edited).with_scaled_occlusion(alpha)
 
 
 def _with_surf(frame: Frame, shown: np.ndarray) -> Frame:
@@ -85,7 +85,7 @@ def faded(frame: Frame, share: float) -> Frame:
     if share >= 1:
         return frame
     edited = cv2.addWeighted(frame.edited, share, frame.source, 1 - share, 0)
-    return replace(frame, edited=edited).hiding_less(share)
+    return replace(frame, edited=edited).with_scaled_occlusion(share)
 
 
 def risen(frame: Frame, share: float, *, foams: bool = False) -> Frame:

@@ -85,7 +85,7 @@ class Frame:
         before = self.hidden
         return replace(self, hidden=alpha if before is None else alpha + before * (1 - alpha))
 
-    def hiding_less(self, share: np.ndarray | float) -> Frame:
+    def with_scaled_occlusion(self, share: np.ndarray | float) -> Frame:
         return self if self.hidden is None else replace(self, hidden=self.hidden * share)
 
     def without_overlay(self) -> Frame:

@@ -254,7 +254,7 @@ def _composite_frames(
 
 def _cross_fade(old: Frame, new: Frame, share: float) -> Frame:
     edited = cv2.addWeighted(new.edited, share, old.edited, 1 - share, 0)
-    both = new.hiding_less(share), old.hiding_less(1 - share)
+    both = new.with_scaled_occlusion(share), old.with_scaled_occlusion(1 - share)
     hidden = [each.hidden for each in both if each.hidden is not None]
     return replace(new, edited=edited, hidden=np.sum(hidden, 0) if hidden else None)
 

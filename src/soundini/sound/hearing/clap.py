@@ -1,6 +1,6 @@
 """Classify sounds with CLAP (arXiv 2211.06687) in place of the built-in classifier, the ear.
 
-The option ``--listener`` selects this. It has only run with random weights.
+A request's ``listener`` selects this. It has only run with random weights.
 """
 
 from dataclasses import replace

@@ -17,7 +17,7 @@ from soundini.sound.hearing.listener import NO_EFFECT
 from soundini.sound.hearing.said import faded_shares, tag_of
 from soundini.sound.hearing.table import MOTIONS, SAMPLED, SoundClass
 from soundini.sound.hearing.triggers import all_triggers, broken_effects
-from soundini.sound.track.names import class_of, sayable, snowy_forms, synonyms
+from soundini.sound.track.names import class_of, nameable_classes, snowy_forms, synonyms
 
 CLOSE_RATIO = 0.25
 """A guess is close if its probability is at least this fraction of the likeliest guess's."""
@@ -108,7 +108,7 @@ def meanings(said: str, table: Table) -> dict[str, str]:
     Raises:
         ConfigError: a word names neither.
     """
-    effects = sayable(sorted({NO_EFFECT, *(row.effect for row in table.values())}))
+    effects = nameable_classes(sorted({NO_EFFECT, *(row.effect for row in table.values())}))
     words = (word for part in parse_heard_as(said) for word in part.shares)
     return {word: _meaning(word, effects, table) for word in words}
 

@@ -38,7 +38,7 @@ class Guess:
 
     @property
     def said(self) -> str:
-        """The text to print: ``name``, or ``word`` if ``--heard-as`` with ``name`` would show something else."""
+        """The text to print: ``name``, or ``word`` if ``sound.heard_as`` with ``name`` would show something else."""
         first = next((row for row in read_table().values() if row.effect == self.name), None)
         return self.name if first is None or phrase_of(first) == self.picture else self.word
 

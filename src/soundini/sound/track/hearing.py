@@ -22,9 +22,9 @@ from soundini.sound.track.align import AlignedSound, PlacedSound
 from soundini.sound.track.deciding import decided, meanings, said_shares, with_effects
 from soundini.sound.track.names import (
     labelled_shares,
+    nameable_classes,
     named_classes,
     named_tags,
-    sayable,
     snowy_forms,
 )
 
@@ -212,7 +212,9 @@ def choose_classes(track: SoundTrack, said: str, parts: Sequence[str]) -> SoundT
             said, aligned.moments.tolist(), table, list(predicted_classes.mean), parts
         )
         chosen_classes = Classes(tuple(table), shares)
-        chosen_effects = _by_effect(chosen_classes, table, sayable(predicted_effects.names))
+        chosen_effects = _by_effect(
+            chosen_classes, table, nameable_classes(predicted_effects.names)
+        )
     elif table:
         chosen_effects = (
             _without_weak_guesses(predicted_effects, predicted_classes, table)
@@ -237,7 +239,7 @@ def choose_classes(track: SoundTrack, said: str, parts: Sequence[str]) -> SoundT
         )
         chosen_effects = _with_ambience(chosen_effects, track)
     elif said:
-        names = sayable(predicted_effects.names)
+        names = nameable_classes(predicted_effects.names)
         chosen_effects = Classes(names, labelled_shares(said, aligned.moments.tolist(), names))
     return replace(
         track,
@@ -269,7 +271,7 @@ def _by_effect(
     return Classes(names, chosen_classes.shares @ (effects[:, None] == names))
 
 
-def says_undrawn(config: SoundConfig) -> bool:
+def names_undrawn_class(config: SoundConfig) -> bool:
     """Return whether ``sound.heard_as`` names a class that no effect draws.
 
     Raises:

@@ -74,7 +74,7 @@ def synonyms(name: str) -> tuple[str, ...]:
     return all_triggers()[name].words if name in all_triggers() else ()
 
 
-def sayable(classes: Sequence[str]) -> tuple[str, ...]:
+def nameable_classes(classes: Sequence[str]) -> tuple[str, ...]:
     """Return what ``sound.heard_as`` may name: a classifier's classes and, if any of those is an effect, all effects."""
     effects = all_triggers()
     return tuple(

@@ -7,6 +7,7 @@ empty store, and a second run of an edit finds what the first has stored. It nee
 """
 
 import argparse
+import shutil
 import sys
 import tempfile
 from pathlib import Path
@@ -31,7 +32,10 @@ def write_disc(clip: Path, path: Path) -> Path:
 
 
 def write_batch(clip: Path, sound: Path, path: Path) -> Path:
-    rows = (f"{clip},{sound},fast,{path.parent}/{n}.mp4\n" for n in range(BATCH_ROWS))
+    """Write a batch whose rows all name the same two files, which are copied into its folder."""
+    for file in (clip, sound):
+        shutil.copy(file, path.parent)
+    rows = (f"{clip.name},{sound.name},fast,{n}.mp4\n" for n in range(BATCH_ROWS))
     path.write_text("video,sound,recipe,output\n" + "".join(rows))
     return path
 

@@ -908,7 +908,7 @@ def test_the_wait_is_said_before_masks_that_the_plan_needs(
 @pytest.mark.parametrize(("preset", "seed"), [((), 181), (("--preset", "fast"), 182)])
 def test_an_edit_loads_hears_and_looks_once(on_lawn, sound, tmp_path, monkeypatch, preset, seed):
     make.write_sound(sound, surf(3.0, seed=seed).samples, 44_100)  # which no other test has heard
-    video = make.write_video(tmp_path / "in.mp4", [view()] * 3, fps=30)
+    video = make.write_video(tmp_path / "in.mp4", [view(seed=seed)] * 3, fps=30)
     stages = {}
     for name in (
         "editing.request.silence.load_sound",

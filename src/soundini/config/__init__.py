@@ -1,1 +1,1 @@
-"""The settings of an edit, their presets, and the migration of records that earlier releases stored."""
+"""The settings of an edit, their presets, and the migration of stored records."""

@@ -367,7 +367,7 @@ class EmbeddedJointSpace(nn.Module):
 
 
 class EarlyJointSpace(EmbeddedJointSpace):
-    """The joint space of older packs: a linear sound head embeds each moment from the 2.3 seconds around it."""
+    """A pack's own small joint space: a linear sound head embeds each moment from the 2.3 seconds around it."""
 
     COLUMNS = 100
     """Length of a window in training."""

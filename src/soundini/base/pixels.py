@@ -87,11 +87,11 @@ def tint(light: np.ndarray, color: np.ndarray) -> np.ndarray:
     return cv2.multiply(channels, (*color.tolist(), 0), channels)
 
 
-def blend(base: np.ndarray, other: np.ndarray, alpha: np.ndarray) -> np.ndarray:
-    """Alpha-blend ``other``, an image or a single colour, over the image ``base``."""
+def blend(picture: np.ndarray, other: np.ndarray, alpha: np.ndarray) -> np.ndarray:
+    """Alpha-blend ``other``, an image or a single colour, over ``picture``."""
     if other.ndim == 1:
-        return add_scaled(tint(alpha, other), base, 1 - alpha)
-    return cv2.blendLinear(base, other, 1 - alpha, alpha)
+        return add_scaled(tint(alpha, other), picture, 1 - alpha)
+    return cv2.blendLinear(picture, other, 1 - alpha, alpha)
 
 
 def screen(image: np.ndarray, light: np.ndarray) -> None:

@@ -279,7 +279,8 @@ def test_no_hint_covers_the_handle_of_the_wipe(arrive, long_clip, screen):
 
 def test_the_first_bar_follows_the_sound_until_it_is_moved(arrive, long_clip, tmp_path):
     fire = load_sound(long_clip[1]).samples
-    late = make.write_sound(tmp_path / "late.wav", np.hstack([0.02 * fire, fire]), 44_100)
+    hum = 0.02 * fire.std() * np.sin(np.arange(fire.shape[1]) / 140)[None]  # faint fire would show
+    late = make.write_sound(tmp_path / "late.wav", np.hstack([hum, fire], dtype="f4"), 44_100)
     visitor = arrive().bring(long_clip)
     page = visitor.page
     bar_is_placed(visitor)

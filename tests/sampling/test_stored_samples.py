@@ -117,7 +117,7 @@ def test_a_protected_thing_stays_whole_in_water_and_nothing_else_changes(
         return (np.roll(dog if request.object else ground, i, 1) for i in range(6))
 
     monkeypatch.setattr(requested.MaskMaker, "_found", found)
-    monkeypatch.setattr(requested.MaskMaker, "sketches", lambda *_: False)
+    monkeypatch.setattr(requested.MaskMaker, "is_approximate", lambda *_: False)
     keep = "0.5,0.55" if way == "clicked" else f"0={make.write_image(tmp_path / 'dog.png', dog)}"
     first, _ = edit(mask={"region": "ground"})
     repaired, steps = edit(mask={"region": "ground", "keep": [keep]})

@@ -16,7 +16,14 @@ from soundini.sampling.pictures.scene_sampler import SceneSampler
 from soundini.sound.hearing.looks import ShownLooks, treatments_of
 from soundini.sound.track.align import AlignedSound
 from soundini.sound.track.changes import QUICKEST
-from soundini.sound.track.dynamics import BRIEF_ATTACK, LASTING, STRIKING, Dynamics, may_linger
+from soundini.sound.track.dynamics import (
+    BRIEF_ATTACK,
+    FORESIGHT_SECONDS,
+    LASTING,
+    STRIKING,
+    Dynamics,
+    may_linger,
+)
 from soundini.sound.track.onsets import AGE_BEFORE_FIRST_ONSET, FLASH_GAP
 from soundini.sound.track.stems import Stem
 from soundini.sound.track.timeline import presence
@@ -54,7 +61,9 @@ def _onset_ages(cues: Cues, has_onsets: np.ndarray, driver: AlignedSound) -> np.
     onset_times = np.where(is_onset, times - cues.ages, times[0] - AGE_BEFORE_FIRST_ONSET)
     for first, _ in runs(has_onsets):
         may_begin = driver.given_times is None or cues.ages[first] < FLASH_GAP
-        if may_begin and not is_onset[first : times.searchsorted(times[first] + FLASH_GAP)].any():
+        # The classifier can begin a passage well before its thunder.
+        early = FORESIGHT_SECONDS if first else FLASH_GAP
+        if may_begin and not is_onset[first : times.searchsorted(times[first] + early)].any():
             onset_times[first] = times[first]
     return times - np.maximum.accumulate(onset_times)
 

@@ -122,7 +122,7 @@ CASES = {
     ],
     "size": [(base, 0.4, lambda new, old: is_larger(old, new)) for base in ({}, LOW)],
     "during": [({}, "0.8s-", comes_later)],
-    "transition": [({"during": "0.3s-"}, 0, differs)],
+    "transition": [({"during": "0.3s-1.2s"}, 0, differs)],  # a bang only fades out
     "times": [({}, "1", differs)],
     "offset": [({}, 0.8, comes_later)],
     "sound_at": [({}, "0.8s", comes_later)],

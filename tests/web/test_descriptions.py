@@ -304,10 +304,11 @@ def test_a_take_counts_as_stored_while_the_store_has_all_its_samples(service, fo
     take = form.model_copy(update={**asked, "settings": tiny})
     repair = take.model_copy(update={"keep": ("animal",)})
     assert not service.estimate(ME, repair).is_stored
+    samples = store.StoredClip(service.uploads.find(ME, form.video).path, "samples")
+    of_other_tests = set(store.folder().glob(f"{samples._name}/*"))
     assert wait(service, ME, service.submit(ME, take)).state == "done"
     assert service.estimate(ME, repair).is_stored
-    samples = store.StoredClip(service.uploads.find(ME, form.video).path, "samples")
-    next(store.folder().glob(f"{samples._name}/*")).unlink()
+    min(set(store.folder().glob(f"{samples._name}/*")) - of_other_tests).unlink()
     assert not service.estimate(ME, repair).is_stored
 
 

@@ -240,7 +240,7 @@ class Placement:
 
     @property
     def _suited_region(self) -> str:
-        """The region that soundini chose for this shot, if it did."""
+        """The parts of the scene that were chosen for this shot because the user named no region."""
         return self.region.suited[self.shot.first] if self.region.suited else ""
 
     @property

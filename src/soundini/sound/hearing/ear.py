@@ -88,11 +88,6 @@ class Ear:
         other.table = {name: table[name] for name in self.classes}
         return other
 
-    def __call__(
-        self, waveform: np.ndarray, times: np.ndarray, window_seconds: float | None = None
-    ) -> np.ndarray:
-        return self.shares_at(waveform, times, window_seconds).astype(np.float32)
-
     def cached_tags(self, waveform: np.ndarray) -> Windows:
         """Classify each window of a waveform. The results for the last few waveforms are cached."""
         key = len(waveform), zlib.crc32(np.ascontiguousarray(waveform).data)
@@ -141,18 +136,19 @@ class Ear:
         passages = self.divide(tags).passages
         return np.array([each.shares for each in passages])[_span_indices(passages, tags.times)]
 
-    def shares_at(
-        self, waveform: np.ndarray, times: np.ndarray, window_seconds: float | None
+    def __call__(
+        self, waveform: np.ndarray, times: np.ndarray, window_seconds: float | None = None
     ) -> np.ndarray:
         tags = self.cached_tags(waveform)
         if window_seconds is not None:
             weights, reach = np.sqrt(tags.power), window_seconds / 2
             means = (_running_mean(x, weights, reach) for x in (tags.scores, tags.logits))
-            return interpolated(times, tags.times, class_shares(*means))
+            return interpolated(times, tags.times, class_shares(*means)).astype(np.float32)
         spans = self.divide(tags).foreground
         fades = [min(_FADE_SECONDS, each.seconds) / 2 for each in spans]
         ends = [(x.first * STEP + n, x.stop * STEP - n) for x, n in zip(spans, fades, strict=True)]
-        return interpolated(times, np.ravel(ends), np.repeat([x.shares for x in spans], 2, 0))
+        shares = np.repeat([x.shares for x in spans], 2, 0)
+        return interpolated(times, np.ravel(ends), shares).astype(np.float32)
 
     def also_heard(self, waveform: np.ndarray, times: np.ndarray) -> np.ndarray:
         """Return the class probabilities of the background sound at the given times, ``[T, classes]``; 0 where there is none."""

@@ -147,7 +147,7 @@ class AlignedSound:
         return parse_envelope(self.config.envelope)[0] == "beat"
 
     @property
-    def opens_quietly(self) -> bool:
+    def starts_in_quiet_opening(self) -> bool:
         """Whether the first frames lie in a quiet opening of the recording, which has no onsets even if it is shown."""
         quiet_until = full_level(self.sound).silence if self.sound else 0.0
         return quiet_until > max(LONG_SILENCE_SECONDS, self.moments[0])

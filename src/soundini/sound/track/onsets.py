@@ -73,7 +73,7 @@ def strength_and_onsets(
     onset_seconds = np.maximum(times[last], times[np.searchsorted(passed, passed)] - MAX_FIRST_AGE)
     # The frame that contains a sudden first onset is already loud, and would show smoke from a false onset at frame 0.
     before = strength[starts < min(onsets, default=0) - ONSET_RISE_SECONDS]
-    is_sudden = before.size > 0 and (not before.any() or driver.opens_quietly)
+    is_sudden = before.size > 0 and (not before.any() or driver.starts_in_quiet_opening)
     waits = is_sudden or (driver.given_times is not None and 0 not in holding)
     before_first = AGE_BEFORE_FIRST_ONSET * (waits and has_onsets) * (passed == 0)
     return strength, last, onset_seconds - before_first

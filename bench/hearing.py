@@ -1,17 +1,12 @@
-"""Measure the ear on held-out recordings. With --beside, also measure the ear of an earlier commit.
+"""Measure the ear on held-out recordings.
 
-    python bench/hearing.py RUN DATA [--split test] [--beside COMMIT]
+    python bench/hearing.py CLONES DATA YAMNET.tflite CACHE [--split test]
 
-RUN and DATA are the folders of `soundini train ear`. No file name helps. Choose between weights by the development split only.
+The first three are as for `soundini train ear`, but CLONES needs only the repositories of the split. CACHE keeps the decoded
+recordings. No file name helps the ear. Choose between weights by the development split only.
 """
 
-import inspect
-import json
-import os
-import shutil
-import subprocess
 import sys
-import tempfile
 import time
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
@@ -21,7 +16,6 @@ from typing import Literal
 
 import numpy as np
 import tyro
-from measuring import old_and_new
 from tyro.conf import Positional
 
 from soundini.config.sound import SoundConfig
@@ -33,10 +27,12 @@ from soundini.sound.hearing.mel import MelConfig, mel_spectrogram
 from soundini.sound.hearing.spectra import RATE
 from soundini.sound.hearing.table import SAMPLED, read_table
 from soundini.sound.track.hearing import SoundTrack, hear
-from soundini_lab.ear.copies import ESC_FOLD, TEXTURES, labelled
-from soundini_lab.ear.corpus import Recording
+from soundini_lab.ear.copies import ESC_FOLD, TEXTURES, without_copies
+from soundini_lab.ear.corpus import Recording, load_recordings
 from soundini_lab.ear.labels import same_subject
+from soundini_lab.ear.sources import fill_cache, read_sources
 from soundini_lab.ear.splices import STEADY, evenness, splices, with_event
+from soundini_lab.ear.teacher import Teacher
 from soundini_lab.field import (
     as_by_phone,
     mixed,
@@ -231,33 +227,22 @@ def measure(ear: Ear, recordings: Sequence[Recording]) -> Figures:
     yield from ambiences(ear, recordings)
 
 
-def measured_at(commit: str, *arguments: object) -> list[tuple[str, int, float]]:
-    """Measure the product of a commit since 0.26, with today's mixtures."""
-    with tempfile.TemporaryDirectory() as folder:
-        old, _ = old_and_new(commit, Path(folder))
-        shutil.copy(inspect.getfile(with_event), Path(old["PYTHONPATH"]) / "soundini_lab" / "ear")
-        command = [sys.executable, __file__, *map(str, arguments), "--as-json"]
-        return json.loads(subprocess.check_output(command, env=os.environ | old))
-
-
 def main(
-    run: Positional[Path],
+    clones: Positional[Path],
     data: Positional[Path],
+    yamnet: Positional[Path],
+    cache: Positional[Path],
     split: Literal["dev", "test"] = "dev",
-    beside: str = "",
-    as_json: bool = False,
 ) -> None:
-    figures = list(measure(embedded_ear(), labelled(run, data, split)))
-    if as_json:
-        print(json.dumps(figures))
-        return
-    columns = {beside: measured_at(beside, run, data, "--split", split)} if beside else {}
-    columns["today"] = figures
+    sources = [each for each in read_sources() if each.split == split]
+    for line in fill_cache(sources, clones, data, Teacher.read(yamnet), cache):
+        print(line, file=sys.stderr)
+    recordings = without_copies(load_recordings(cache, sources, data), cache)
+    held_out = [each for each in recordings if each.split == split and each.labels]
     rows = (
-        [row[0][0], str(row[0][1]), *(f"{figure:.3f}" for *_, figure in row)]
-        for row in zip(*columns.values(), strict=True)
+        [title, str(n), f"{figure:.3f}"] for title, n, figure in measure(embedded_ear(), held_out)
     )
-    print(markdown_table([["", "cases", *columns], *rows]))
+    print(markdown_table([["", "cases", "result"], *rows]))
 
 
 if __name__ == "__main__":

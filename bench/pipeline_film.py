@@ -49,11 +49,11 @@ class Shot(NamedTuple):
     seconds: int = 1
 
 
-WAVE, PORTRAIT = Shot(JUGGLER, "waves", 11.5, seconds=3), Shot(JUGGLER, "soundtrack", seconds=4)
-"""The shots of the film. The second goes on where the first ends, in the crop ``CLOSE_UP``."""
-CLOSE_UP = 480, 40, 960, 310
+WAVE = Shot(JUGGLER, "waves", 11.5, seconds=3)
+WORLD = Shot(JUGGLER, "soundtrack", options="--whole-frame", seconds=4)
+"""The shots of the film. The second goes on where the first ends."""
 SOUNDTRACK = (("birds", 2, 0.8), ("fireplace", 2, 1.0))
-"""The portrait's recordings in equal parts, each with the second at which it begins and its relative level."""
+"""The world's recordings in equal parts, each with the second at which it begins and its relative level."""
 CHANGE = Shot(PALMS, "fireplace", seconds=5)
 CROSSFADE = 1.9, 2.6
 """Seconds at which the fire of that edit begins to fade into the waves, and at which it is gone."""
@@ -67,13 +67,15 @@ UNSELECTED = (
     Shot(JUGGLER, "birds", 2),
     Shot(CHERRIES, "summer-night", 2),
     Shot(CUPS, "wind", 2),
+    Shot(STREET, "storm", 2, "--whole-frame"),
+    Shot(COFFEE, "waves", 2, "--whole-frame"),
 )
 """They were listed before any edit was made."""
 RANGE = {
     "waves": (UNSELECTED[0], 12),
     "thunder": (UNSELECTED[2], 0),
     "birdsong": (UNSELECTED[6], 12),
-    "a fire": (PORTRAIT, 80),
+    "a fire": (WORLD, 80),
     "crickets": (UNSELECTED[7], 12),
     "rain, which is mostly drawn": (UNSELECTED[5], 12),
 }
@@ -96,27 +98,25 @@ def fire_then_waves(media: Path) -> Sound:
 
 
 def soundtrack(media: Path) -> Sound:
-    length, parts = PORTRAIT.seconds * RATE // len(SOUNDTRACK), []
+    length, parts = WORLD.seconds * RATE // len(SOUNDTRACK), []
     for recording, begin, level in SOUNDTRACK:
-        part = excerpt_of(Shot(PORTRAIT.clip, recording, begin), media).samples[:, :length]
+        part = excerpt_of(Shot(WORLD.clip, recording, begin), media).samples[:, :length]
         parts.append(level * part / part.std())
     joined = np.hstack(parts)
     return Sound(0.9 * joined / np.abs(joined).max(), RATE)
 
 
 def sound_of(shot: Shot, media: Path) -> Sound:
-    return soundtrack(media) if shot == PORTRAIT else excerpt_of(shot, media)
+    return soundtrack(media) if shot == WORLD else excerpt_of(shot, media)
 
 
 def write_excerpt(shot: Shot, media: Path, path: Path) -> None:
     with av.open(str(media / shot.clip)) as clip:
         step = float(clip.streams.video[0].average_rate or FRAME_RATE) / FRAME_RATE
-        first, crop = (WAVE.seconds * FRAME_RATE, CLOSE_UP) if shot == PORTRAIT else (0, None)
+        first = WAVE.seconds * FRAME_RATE if shot == WORLD else 0
         wanted = {round(step * (first + i)) for i in range(shot.seconds * FRAME_RATE)}
         frames = zip(range(max(wanted) + 1), clip.decode(video=0), strict=False)
-        pictures = [
-            ImageOps.fit(f.to_image().crop(crop), EDITED_SIZE) for i, f in frames if i in wanted
-        ]
+        pictures = [ImageOps.fit(f.to_image(), EDITED_SIZE) for i, f in frames if i in wanted]
     write_film(pictures, None, path, crf=12)
 
 
@@ -153,7 +153,7 @@ def edit(shot: Shot, media: Path, kept: Path) -> tuple[list[Image.Image], list[I
         write_excerpt(shot, media, source)
         write_wav(take, sound_of(shot, media))
         command = [sys.executable, "-m", "soundini", "edit", source, "--sound", take, "-o", edited]
-        subprocess.run([*command, "--preset", "pipeline", *shot.options.split()], check=True)
+        subprocess.run([*command, *shot.options.split()], check=True)
     return read_film(source), read_film(edited)
 
 
@@ -180,7 +180,7 @@ def with_sound(picture: Image.Image, sound: Sound, heard: list[Passage], now: fl
 
 
 def film(media: Path, kept: Path, output: Path) -> None:
-    shots = WAVE, PORTRAIT
+    shots = WAVE, WORLD
     sound = Sound(
         np.hstack([sound_of(x, media).samples[:, : x.seconds * RATE] for x in shots]), RATE
     )
@@ -209,9 +209,9 @@ def unselected(media: Path, kept: Path, output: Path) -> None:
     tiles: list[Tile] = []
     for shot in UNSELECTED:
         before, after = edit(shot, media, kept)
-        tiles.append((f"the source; sound: {shot.recording}", np.asarray(before[0])))
+        tiles.append((f"the source; sound: {shot.recording} {shot.options}", np.asarray(before[0])))
         tiles += [(f"{i / FRAME_RATE:.1f} s", np.asarray(after[i])) for i in (0, 12, 23)]
-    Looks(media, output=output).save("unselected", tiles, (320, 180), 4, largest=400_000)
+    Looks(media, output=output).save("unselected", tiles, (320, 180), 4, largest=450_000)
 
 
 def losses(media: Path, output: Path) -> None:

@@ -3,8 +3,7 @@
 import filecmp
 import shutil
 import tempfile
-from collections.abc import Callable, Iterator
-from fractions import Fraction
+from collections.abc import Iterator
 from pathlib import Path
 
 import cv2
@@ -12,8 +11,7 @@ import numpy as np
 
 from soundini.base.files import rename_over
 from soundini.media.synthetic.sounds import bubbles, crackle, shower, write_wav
-from soundini.media.video_info import FrameFormat
-from soundini.media.writer import VideoWriter
+from soundini_lab.clips import write_clip
 
 HEIGHT = 144
 WIDTH = 192
@@ -29,7 +27,8 @@ def make_builtin(folder: Path) -> Path:
     with tempfile.TemporaryDirectory(dir=folder) as name:
         draft = Path(name)
         for clip, frames in {"valley": _valley, "wall": _wall, "pond": _pond}.items():
-            _write_video(draft / f"{clip}.mp4", frames)
+            pixels = np.rint(np.stack([*frames()]).clip(0, 1) * 255).astype(np.uint8)
+            write_clip(draft / f"{clip}.mp4", pixels, FPS)
         for sound, make in {"fire": crackle, "rain": shower, "bubbles": bubbles}.items():
             write_wav(draft / f"{sound}.wav", make(_SOUND_SECONDS))
         shutil.copyfile(Path(__file__).with_suffix(".yaml"), draft / _SUITE_FILE)
@@ -38,13 +37,6 @@ def make_builtin(folder: Path) -> Path:
             if not target.is_file() or not filecmp.cmp(source, target, shallow=False):
                 rename_over(source, target)
     return folder / _SUITE_FILE
-
-
-def _write_video(path: Path, frames: Callable[[], Iterator[np.ndarray]]) -> None:
-    tick = Fraction(1, FPS)
-    with VideoWriter(path, FrameFormat(WIDTH, HEIGHT, Fraction(FPS), tick), crf=10) as writer:
-        for number, frame in enumerate(frames()):
-            writer.write(np.rint(frame.clip(0, 1) * 255).astype(np.uint8), number * tick, tick)
 
 
 def _fractal_noise(seed: int, height: int, width: int, slope: float) -> np.ndarray:

@@ -26,7 +26,7 @@ from soundini.scene.masks.clip import NothingFoundError
 from soundini.scene.masks.parts import masks_of_parts
 from soundini_lab.data import SOUND_CLASS, SUFFIXES
 
-Scenario = Literal["steady", "swelling", "pushing", "changing", "pair", "whole", "other"]
+Scenario = Literal["steady", "swelling", "pushing", "changing", "pair", "whole", "world", "other"]
 """
 - ``steady``: the case's own sound.
 - ``swelling``: the same, but its first half is softer.
@@ -34,6 +34,7 @@ Scenario = Literal["steady", "swelling", "pushing", "changing", "pair", "whole",
 - ``changing``: fire and the sea, one after the other.
 - ``pair``: the case's own two recordings, one after the other.
 - ``whole``: bubbles, with the whole frame as the region.
+- ``world``: the case's own sound, with the whole frame as the region.
 - ``other``: a sound of :data:`IN_SKY` or :data:`ON_GROUND`.
 """
 CHANGES = ("changing", "pair")
@@ -175,7 +176,7 @@ def read_film(case: Case, scenario: Scenario) -> tuple[np.ndarray, np.ndarray, f
     frames = case.clip.read()
     gap = (len(frames) - 1) // (FRAMES - 1) if scenario in CHANGES else 1
     frames, (kind, _) = frames[::gap][:FRAMES], case.kinds(scenario)
-    if scenario == "whole":
+    if scenario in ("whole", "world"):
         masks = np.ones(frames.shape[:3], np.float32)
     elif scenario in CHANGES:
         find = partial(_part_masks, "sky") if kind in _SKY_KINDS else _ground_masks

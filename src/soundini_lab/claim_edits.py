@@ -30,6 +30,7 @@ from soundini.sampling.pipeline.stages import with_steps_for
 from soundini.sampling.pipeline.timeline import Timeline
 from soundini.sampling.pipeline.tunings import TUNINGS
 from soundini_lab.claim_cases import RATE, Case, Scenario, read_film
+from soundini_lab.clips import edit_whole_frame
 from soundini_lab.features import region_crops
 from soundini_lab.judge import OTHER_SENTENCES, SENTENCES, Judge
 from soundini_lab.runs import Metrics, read_metrics, short_hash, write_metrics
@@ -62,7 +63,8 @@ class Variant:
 
     Args:
         off: settings that switch off a loss, if any.
-        method: ``pipeline`` for the published loop, ``source`` for no edit, or a baseline.
+        method: ``pipeline`` for the published loop, ``file`` for a user's edit of the whole frame, which adds the
+            compositor and drawn effects, ``source`` for no edit, or a baseline.
         aided: whether the loop gets our temporal aids. All variants get the aids that act within one frame.
         told: whether the edit is given the true classes of a changing sound, so that the classifier cannot err.
     """
@@ -109,6 +111,10 @@ VARIANTS = {
     "whole source": Variant(scenario="whole", method="source"),
     "whole frame": Variant(scenario="whole"),
     "whole frame without L_SG": Variant(WITHOUT["L_SG"], "whole"),
+    "whole frame of a file": Variant(scenario="whole", method="file"),
+    "world's source": Variant(scenario="world", method="source"),
+    "world by the loop": Variant(scenario="world"),
+    "world of a file": Variant(scenario="world", method="file"),
     "other source": Variant(scenario="other", method="source"),
     "other sound": Variant(scenario="other"),
     "other sound without L_SG": Variant(WITHOUT["L_SG"], "other"),
@@ -164,6 +170,8 @@ class Examiner:
         timeline = make_timeline(pipe.pack, pipe.config, track, z)
         if variant.method == "source":
             edited = source
+        elif variant.method == "file":
+            edited = edit_whole_frame(source, fps, sound, case.seed)
         elif variant.method == "pipeline":
             edited = pipe(
                 source, sound, masks, fps=fps, heard_as=heard_as, generator=case.seed

@@ -112,8 +112,16 @@ CLAIMS = (
     ),
     Claim("our temporal aids steady the loop", "steadiness", AIDED, PLAIN),
     Claim("L_back keeps the background", "outside", AIDED, f"{AIDED} without L_back", -1),
-    Claim("a whole frame can be edited", "probability", "whole frame", "whole source"),
+    Claim("the loop puts a whole frame under water", "probability", "whole frame", "whole source"),
     Claim("L_SG adds to that edit", "probability", "whole frame", "whole frame without L_SG"),
+    Claim("an edit of a file does so", "probability", "whole frame of a file", "whole source"),
+    *(
+        Claim(words, "probability", variant, "world's source")
+        for words, variant in (
+            ("the loop makes a whole frame a fire, a sea or a storm", "world by the loop"),
+            ("an edit of a file makes that world", "world of a file"),
+        )
+    ),
     Claim("other sounds are shown too", "probability", "other sound", "other source"),
     Claim("L_SG adds to those edits", "probability", "other sound", "other sound without L_SG"),
     *(
@@ -258,6 +266,7 @@ def write_claims(
         case_table(results, "source", f"{AIDED} without L_SG", PLAIN, AIDED),
         case_table(results, "other source", "other sound without L_SG", "other sound"),
         case_table(results, "fresh pair", "fresh pair with the true classes"),
+        case_table(results, "world by the loop", "world of a file"),
         f"![{page.stem}]({page.stem}.png)",
     ]
     texts = (part if isinstance(part, str) else markdown_table(part) for part in parts)

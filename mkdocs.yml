@@ -31,27 +31,22 @@ nav:
   - Home: index.md
   - Start:
       - Quickstart: quickstart.md
-      - Common tasks: tasks.md
       - What to expect: expect.md
   - Edit:
-      - Edits by the paper's method: edits.md
-      - The web app: web.md
-      - Masks and regions: masks.md
+      - Pictures and places: edits.md
       - Sounds: sounds.md
-      - Effects: effects.md
-      - Materials: materials.md
-      - Settings: settings.md
+      - Regions: masks.md
+      - Effects and materials: effects.md
+      - The web app: web.md
+      - Long and many videos: jobs.md
       - Other programs: layers.md
-      - Long videos: long-videos.md
-      - Many videos: batch.md
-  - Program:
+  - Reference:
+      - Commands: cli.md
+      - Settings: settings.md
       - Python: api.md
       - HTTP: http-api.md
-      - Commands: cli.md
       - Plug-ins: plug-ins.md
   - Research:
       - The paper's method: method.md
       - Other models, and your own: models.md
       - Measurements: measured.md
-      - Model card: model-card.md
-      - Decisions: decisions.md

@@ -1,4 +1,4 @@
-# A batch on Kubernetes with the KubeRay operator (1.5.1 or newer), see docs/batch.md. It is untested.
+# A batch on Kubernetes with the KubeRay operator (1.5.1 or newer), see docs/jobs.md. It is untested.
 # It needs an image with soundini (Dockerfile, Dockerfile.cuda), and a volume that all pods can write to, with the batch file and the clips.
 # The images have no downloaded models. For the paper's method and fine mattes, point SOUNDINI_HOME at the volume, and run there once: soundini weights fetch recommended
 apiVersion: v1

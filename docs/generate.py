@@ -25,7 +25,6 @@ from soundini.sampling.pipeline.config import PipelineConfig
 from soundini.web.api import make_router
 
 ROOT = Path(__file__).parents[1]
-CARD = ROOT / "src/soundini/models/embedded/MODEL_CARD.md"
 PRESETS = ("pipeline", "paper", "fast", "quality")
 PART = re.compile(
     r"(<!-- generated: ([a-z ]+?)\s((?:::: \S+\n)*)-->\n).*?(<!-- end -->)", re.DOTALL
@@ -34,6 +33,10 @@ ROLE = re.compile(r":(?:class|meth|func|data|attr|mod):`(?:~(?:\w+\.)+)?")
 LONGEST_LINE = 100
 OF_THE_PAGE = ("examples", "settings", "looking first")
 """Groups of routes that mainly the web app needs."""
+OF_THE_LABORATORY = ("data", "train", "measure", "benchmark", "study")
+"""Commands that no edit needs, whose options only their help lists."""
+SETTING = re.compile(r"\(--set (\S+)\)$")
+"""The end of the help of an option that is short for a setting."""
 
 
 def regenerated(page: str) -> str:
@@ -48,15 +51,20 @@ def regenerated(page: str) -> str:
 
 def settings() -> str:
     """Write a table for each group of ``soundini settings``."""
+    _, text = next(_helps(("edit",)))
+    options = {
+        found[1]: f"<br>`{_flag(usage)}`"
+        for usage, meaning in _options(text)
+        if (found := SETTING.search(meaning))
+    }
     parts = []
     for title, fields in grouped_settings().items():
-        parts.append(f"### {title}")
-        for _, names in groupby(fields, lambda name: name.rpartition(".")[0]):
-            rows = [
-                (f"`{name}`", describe(fields[name]), values_of(fields[name]), _in_presets(name))
-                for name in names
-            ]
-            parts.append(_table(("setting", "what it does", "values", "in the presets"), rows))
+        rows = [
+            (f"`{name}`{options.get(name, '')}", describe(x), values_of(x), _in_presets(name))
+            for name, x in fields.items()
+        ]
+        head = "setting", "what it does", "values", "in the presets"
+        parts += [f"### {title}", _table(head, rows)]
     return "\n\n".join(parts)
 
 
@@ -85,7 +93,7 @@ def effects() -> str:
             f"`{effect.name}`",
             effect.description,
             ", ".join(effect.words),
-            "<br>".join(f"`{one.name}`: {one.description}" for one in effect.settings),
+            ", ".join(f"`{one.name}`" for one in effect.settings),
         )
         for effect in catalog()
         if not effect.package
@@ -93,23 +101,26 @@ def effects() -> str:
     return _table(("effect", "what it does", "other words for it", "settings"), rows)
 
 
-def model_card() -> str:
-    """Return the card that the package ships, with links from docs/."""
-    return re.sub(r"\]\((?:\.\./)+docs/", "](", CARD.read_text("utf-8"))
-
-
 def commands() -> str:
-    """Write the help of every command. Options that it shares with ``edit`` are only named."""
-    parts, of_edit = [], []
+    """Write the help of every command. Options that it shares with ``edit``, or that stand for a setting, are only named."""
+    parts, of_edit, of_the_laboratory = [], [], []
     for command, text in _helps(()):
         rows = sorted(_options(text), key=lambda row: _flag(row[0]).replace("--", "~"))
         description = text.partition("╭")[0].partition("\n\n")[2].strip()
+        if command[0] in OF_THE_LABORATORY:
+            summary = description.partition("\n")[0]
+            of_the_laboratory += [(f"`soundini {' '.join(command)}`", summary)] * bool(rows)
+            continue
         parts += [f"## soundini {' '.join(command)}", _escaped(description)]
-        if own := [row for row in rows if row not in of_edit]:
-            parts.append(_table(("argument", "meaning"), [(f"`{a}`", b) for a, b in own]))
+        own = [row for row in rows if row not in of_edit]
+        if described := [(f"`{a}`", b) for a, b in own if not SETTING.search(b)]:
+            parts.append(_table(("argument", "meaning"), described))
+        if short := ", ".join(f"`{_flag(a)}`" for a, b in own if SETTING.search(b)):
+            parts.append(f"These are short for [settings](settings.md#all-settings): {short}.")
         if shared := ", ".join(f"`{_flag(row[0])}`" for row in rows if row in of_edit):
             parts.append(f"As in [`edit`](#soundini-edit): {shared}.")
         of_edit = of_edit or rows
+    parts += ["## Training and measuring", _table(("command", "what it does"), of_the_laboratory)]
     return "\n\n".join(parts)
 
 
@@ -144,19 +155,46 @@ def _options(text: str) -> Iterator[tuple[str, str]]:
             yield name, " ".join(re.sub(r"\(default:\s+(False)?\)", "", meaning).split())
 
 
-def reference(*names: str) -> str:
-    """Describe classes, functions and modules by their signatures and docstrings."""
-    entries = []
-    for name in names:
-        found = _package()[name.removeprefix("soundini.")]
-        subject = found.final_target if found.is_alias else found
-        if subject.is_module:
-            entries += [
-                _entry(each, each.name) for each in _members(subject) if not each.is_attribute
-            ]
-        else:
-            entries.append(_entry(subject, name.rpartition(".")[2], name))
-    return "\n\n".join(entries)
+def reference(*paths: str) -> str:
+    """Describe classes and functions by their signatures and docstrings, with a line for each member."""
+    parts = []
+    for path in paths:
+        subject = _find(path)
+        title = f"{path.split('.')[-2]}." * subject.parent.is_class + subject.name
+        parts.append(f"### {title}".replace("__", r"\_\_"))
+        parts.append(f"```text\n{_signature(subject, path)}\n```")
+        parts += _docstring(subject)
+        if members := _member_lines(subject):
+            parts.append("\n".join(["Members:", "", *members]))
+    return "\n\n".join(parts)
+
+
+def names(*paths: str) -> str:
+    """Write a line for each class or function, and for each member. A module stands for all that it defines."""
+    lines = []
+    for found in map(_find, paths):
+        subjects = _members(found) if found.is_module else [found]
+        for subject in (each for each in subjects if not each.is_attribute):
+            lines += [_line(subject), *(f"    {line}" for line in _member_lines(subject))]
+    return "\n".join(lines)
+
+
+def _member_lines(subject: griffe.Object) -> list[str]:
+    return [_line(each) for each in _members(subject) if each.docstring] if subject.is_class else []
+
+
+def _line(subject: griffe.Object) -> str:
+    """Return the name with the names of its parameters, and the first paragraph of its docstring."""
+    parameters = [] if subject.is_attribute else [x.name for x in subject.parameters]
+    shown = [name for name in parameters if name not in ("self", "cls") and name[0] != "_"]
+    call = f"({', '.join(shown)})" if shown or subject.is_function else ""
+    summary = subject.docstring.value.partition("\n\n")[0]
+    return f"- `{subject.name}{call}`: {_prose(' '.join(summary.split()))}"
+
+
+def _find(path: str) -> griffe.Object:
+    found = _package()[path.removeprefix("soundini.")]
+    return found.final_target if found.is_alias else found
 
 
 @cache
@@ -172,22 +210,6 @@ def _members(subject: griffe.Object) -> list[griffe.Object]:
         each for owner in (*bases, subject) for each in owner.members.values() if not each.is_alias
     ]
     return [each for each in own if not each.name.startswith("_") or each.name == "__call__"]
-
-
-def _entry(subject: griffe.Object, title: str, path: str = "", level: int = 3) -> str:
-    parts = [f"{'#' * level} {title}".replace("__", r"\_\_")]
-    parts.append(f"```text\n{_signature(subject, path or subject.name)}\n```")
-    parts += _docstring(subject)
-    if subject.is_class:
-        members = _members(subject)
-        if described := [each for each in members if each.is_attribute and each.docstring]:
-            parts.append(
-                _list("Attributes", [(each.name, each.docstring.value) for each in described])
-            )
-        parts += [
-            _entry(each, f"{title}.{each.name}", level=4) for each in members if each.is_function
-        ]
-    return "\n\n".join(parts)
 
 
 def _signature(subject: griffe.Object, name: str) -> str:
@@ -218,7 +240,7 @@ def _docstring(subject: griffe.Object) -> list[str]:
             case griffe.DocstringSectionText():
                 parts.append(_prose(section.value))
             case griffe.DocstringSectionAdmonition() if ">>>" in section.value.contents:
-                parts.append(f"```text\n{section.value.contents}\n```")
+                pass  # the pages have examples of their own
             case griffe.DocstringSectionAdmonition():
                 parts += [f"{title}:", _prose(section.value.contents)]
             case griffe.DocstringSectionRaises():
@@ -271,7 +293,7 @@ PARTS: dict[str, Callable[..., str]] = {
     "effects": effects,
     "commands": commands,
     "routes": routes,
-    "model card": model_card,
+    "names": names,
     "reference": reference,
 }
 

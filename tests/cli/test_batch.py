@@ -15,7 +15,7 @@ from .conftest import assert_refused, start
 
 pytestmark = pytest.mark.long
 
-PAGE = Path(__file__).parents[2] / "docs" / "batch.md"
+PAGE = Path(__file__).parents[2] / "docs" / "jobs.md"
 SHARED = """
 models: debug
 mask: {box: "24,12,40,40"}
@@ -201,7 +201,7 @@ def test_example_of_the_page_works(run, folder, tmp_path):
 def test_page_tells_of_every_key():
     from soundini.editing.batch.keys import FileSettings
 
-    table = PAGE.read_text().split("## The file")[1].split("## What happens")[0]
+    table = PAGE.read_text().split("## The file")[1].split("### On many machines")[0]
     told_of = set(re.findall(r"`(\w+)[`:]", table))
     assert told_of >= set(FileSettings.model_fields)
 

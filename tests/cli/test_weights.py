@@ -209,7 +209,7 @@ def test_an_edit_without_a_required_part_says_how_to_get_it(
 
 def test_the_page_names_what_there_is():
     docs = Path(__file__).parents[2] / "docs"
-    page = (docs / "method.md").read_text() + (docs / "models.md").read_text()
+    page = (docs / "models.md").read_text()
     for entry in entries():
         if entry.name in SOUND_ENCODERS:  # the table says of each what the registry says
             (row,) = re.findall(rf"^\| `{entry.name}` .*$", page, re.MULTILINE)
@@ -217,11 +217,12 @@ def test_the_page_names_what_there_is():
             assert set(re.findall(r"MIT|CC BY-NC-SA 4.0|none stated", entry.licence)) == set(
                 re.findall(r"MIT|CC BY-NC-SA 4.0|none stated", row)
             )
-    settings = set(re.findall(r"\b((?:compute|guidance|joint|sampling|sound)\.\w+)=", page))
+    manual = "".join(path.read_text() for path in docs.glob("*.md"))
+    settings = set(re.findall(r"\b((?:guidance|joint|output|region|sound)\.\w+)=", manual))
     assert len(settings) >= 8
     assert settings <= set(setting_names(Recipe))
     verbs = set(re.findall(r"soundini weights ([a-z-]+)", page))
-    assert verbs == {"list", "fetch", "import", "verify", "where", "make-random"}
+    assert verbs == {"list", "fetch", "import", "verify", "where"}
 
 
 @pytest.mark.long

@@ -16,7 +16,6 @@ SHOWN = {"text", "yaml", "csv", "toml"}
 """Languages of blocks that only show something."""
 ELSEWHERE = {
     "http-api.md": "it needs a server: tests/web does it",
-    "tasks.md": "tests/cli and tests/editing do them one by one",
 }
 """Pages whose blocks other tests run."""
 NOT_RUN = re.compile(r"<!-- not run: (.+) -->")
@@ -67,9 +66,8 @@ def _written_out(loop: re.Match[str]) -> str:
 
 
 def markdown_files() -> list[Path]:
-    """List the README, all pages of the site, and the model cards that it shows."""
-    cards = sorted((ROOT / "src").rglob("MODEL_CARD.md"))
-    return [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md")), *cards]
+    """List the README and all pages of the site."""
+    return [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
 
 
 def blocks_of(page: Path) -> list[Block]:

@@ -9,10 +9,12 @@ from pathlib import Path
 import cv2
 import numpy as np
 import pytest
+from PIL import Image
 
 import media_factory as make
 from soundini.main import main
 from soundini.media.synthetic.sounds import crackle, shower, write_wav
+from soundini.media.synthetic.synthetic import SYNTHETIC
 from soundini.media.video import Video
 from soundini.sampling.packs import load_pack
 
@@ -71,13 +73,15 @@ def street_frames(count):
 
 @pytest.fixture(scope="module")
 def media(tmp_path_factory):
-    """The files that the pages name: a street, a fire, a rain and masks."""
+    """The files that the pages name: a street, its photograph, sounds and masks."""
     folder = tmp_path_factory.mktemp("media")
     make.write_video(
         folder / "street.mp4", street_frames(50), audio=crackle(2.1, make.RATE).samples
     )
     write_wav(folder / "fire.wav", crackle(3))
     write_wav(folder / "rain.wav", shower(3))
+    write_wav(folder / "music.wav", SYNTHETIC["music"](3))
+    Image.fromarray(street_frames(1)[0]).save(folder / "street.jpg")
     mask = np.zeros(SIZE, np.float32)
     mask[30:80, 30:90] = 1
     for name in ("mask", "a", "b"):
@@ -100,7 +104,7 @@ def place(media, tmp_path, monkeypatch):
 
 @pytest.fixture
 def stopped_job(place, home, monkeypatch, capfd):
-    """Create the job ``burning-3f9a`` of docs/long-videos.md, whose edit ran out of memory."""
+    """Create the job ``burning-3f9a`` of docs/jobs.md, whose edit ran out of memory."""
 
     def fail(*_arguments, **_settings):
         raise RuntimeError("DefaultCPUAllocator: not enough memory: you tried to allocate")
@@ -116,8 +120,8 @@ def stopped_job(place, home, monkeypatch, capfd):
 
 @pytest.fixture
 def batch_files(place):
-    """The files of docs/batch.md, with settings for small edits."""
-    block = next(b for b in BLOCKS if b.page.name == "batch.md" and b.language == "yaml")
+    """The files of the batch in docs/jobs.md, with settings for small edits."""
+    block = next(b for b in BLOCKS if b.page.name == "jobs.md" and b.language == "yaml")
     (place / "jobs.yaml").write_text(
         f"{block.text}end: 2\nmodels: debug\nset: [{', '.join(SMALL)}]\n"
     )
@@ -164,13 +168,10 @@ def commands_of(name):
     ]
 
 
-RUN = ["README.md"]
-RUN_LONG = ["quickstart.md", "masks.md", "sounds.md", "settings.md", "effects.md"]
+RUN = ["quickstart.md", "masks.md", "settings.md", "effects.md"]
 
 
-@pytest.mark.parametrize(
-    "name", [*RUN, *(pytest.param(name, marks=pytest.mark.long) for name in RUN_LONG)]
-)
+@pytest.mark.parametrize("name", RUN)
 @pytest.mark.usefixtures("place")
 def test_commands_run(name, capfd):
     commands = commands_of(name)
@@ -185,7 +186,7 @@ def test_commands_run(name, capfd):
 
 @pytest.mark.usefixtures("stopped_job", "someone_agrees")
 def test_commands_of_long_videos_run(capfd):
-    for arguments in commands_of("long-videos.md"):
+    for arguments in (words for words in commands_of("jobs.md") if words[0] != "batch"):
         assert main(shortened(arguments)) == 0, capfd.readouterr().err
     assert Path("stopped.mp4").exists()
     assert "freed" in capfd.readouterr().out
@@ -194,7 +195,7 @@ def test_commands_of_long_videos_run(capfd):
 @pytest.mark.usefixtures("batch_files")
 @pytest.mark.exhaustive
 def test_batch_runs(capfd):
-    for arguments in commands_of("batch.md"):
+    for arguments in (words for words in commands_of("jobs.md") if words[0] == "batch"):
         assert main(arguments) == 0, capfd.readouterr().err
     names = sorted(file.name for file in Path("edited").glob("*.mp4"))
     assert names == [
@@ -207,7 +208,7 @@ def test_batch_runs(capfd):
 def test_every_page_with_commands_is_run():
     """Every page with commands is run, unless they are marked as not run."""
     pages = {b.page.name for b in BLOCKS if b.language in SHELL and b.reason is None}
-    assert pages == {*RUN, *RUN_LONG, "long-videos.md", "batch.md"}
+    assert pages == {*RUN, "jobs.md"}
 
 
 PYTHON = [b for b in BLOCKS if b.language == "python" and b.reason is None]

@@ -17,7 +17,11 @@ OUTPUT = re.compile(r'(?:-o|--layer) \S+|(?<=\.wav", )"\w+\.mp4"|"\w+\.mp4", "vi
 @pytest.mark.long
 def test_the_demo_writes_the_media_that_the_examples_read(tmp_path):
     blocks = [b for page in markdown_files() for b in blocks_of(page) if b.language not in SHOWN]
-    named = {name for block in blocks for name in MEDIA.findall(OUTPUT.sub("", block.text))}
+    named = {
+        name.removeprefix("demo/")
+        for block in blocks
+        for name in MEDIA.findall(OUTPUT.sub("", block.text))
+    }
     assert set(write_examples(tmp_path)) == named
     with Video(tmp_path / "street.mp4") as clip:
         size = clip.info.width, clip.info.height

@@ -61,7 +61,7 @@ class Page(HTMLParser):
 
 def pages(site):
     found = sorted(site.rglob("*.html"))
-    assert len(found) > 20
+    assert {f"{page.stem}.html" for page in ROOT.glob("docs/*.md")} <= {x.name for x in found}
     return found
 
 
@@ -92,9 +92,7 @@ def regenerated():
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(
-    "name", ["api", "cli", "effects", "http-api", "model-card", "plug-ins", "settings"]
-)
+@pytest.mark.parametrize("name", ["api", "cli", "effects", "http-api", "plug-ins", "settings"])
 def test_generated_parts_are_current(regenerated, name):
     page = (ROOT / "docs" / f"{name}.md").read_text()
     emptied = re.sub(r"(<!-- generated: .*?-->\n).*?(<!-- end -->)", r"\1\2", page, flags=re.DOTALL)
@@ -105,7 +103,7 @@ def test_generated_parts_are_current(regenerated, name):
 def test_every_public_name_is_in_the_reference():
     page = (ROOT / "docs" / "api.md").read_text()
     for name in soundini.__all__:
-        assert name.startswith("_") or f"\n### {name}\n" in page, name
+        assert name.startswith("_") or re.search(rf"\n(### {name}\n|- `{name}[(`])", page), name
 
 
 def anchors_of(page):
@@ -114,10 +112,12 @@ def anchors_of(page):
 
 
 @pytest.mark.parametrize(
-    "page", sorted({*markdown_files(), *ROOT.glob("*.md")}), ids=lambda page: page.name
+    "page",
+    sorted({*markdown_files(), *ROOT.glob("*.md"), *ROOT.glob("src/**/*.md")}),
+    ids=lambda page: str(page.relative_to(ROOT)),
 )
 def test_links_into_the_repository_lead_somewhere(page):
-    """Includes the README, the changelog and the model cards, which are not pages of the site."""
+    """Includes the README, the changelog and the pages within the source, which are not pages of the site."""
     for token in MarkdownIt().enable("table").parse(page.read_text()):
         for child in token.children or ():
             address = urlsplit(str(child.attrs.get("href") or child.attrs.get("src") or ""))

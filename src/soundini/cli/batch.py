@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 class Batch:
     """Edit many videos with many sounds, listed in a file. All rows are checked first, and finished rows are skipped.
 
-    For example, with these keys in jobs.yaml (docs/batch.md explains all keys):
+    For example, with these keys in jobs.yaml (docs/jobs.md explains all keys):
     - video: clips/*.mp4
     - sound: [fire.wav, rain.wav]
     - mask: masks/{video}.png

@@ -4,6 +4,9 @@
 
 Without names, it samples the rows of the table that have no file. It needs `soundini weights fetch paper-cpu`, and no clip.
 Look at the results with bench/things.py.
+
+To add a material, write a row in models/materials/materials.csv first. A new finish is one function in
+rendering/materials/finishes.py.
 """
 
 import time

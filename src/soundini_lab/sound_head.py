@@ -195,7 +195,7 @@ def _losses(
         if has_photograph.any()
         else z.new_zeros(())
     )
-    # InfoNCE only ranks. Guidance also needs z to point at the phrases.
+    # InfoNCE only ranks. Guidance also needs z to point at the phrases. A stronger pull tells sounds apart less well.
     look_weights = torch.where(is_certain, recipe.look_weight, recipe.guessed_look_weight)
     return {
         "sound_text": info_nce(z, data.captions[rows], scale),

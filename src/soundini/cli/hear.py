@@ -126,6 +126,11 @@ def _describe_secondary_sounds(track: SoundTrack) -> Iterator[str]:
 
 
 def _format_json(path: Path, heard: SoundTrack) -> str:
+    """Format what was heard as one line.
+
+    ``mean`` is the share of each effect in the whole sound. ``shares`` and ``classes`` are those of each effect and each class at
+    the ``times``, and ``also`` those of a second sound that is heard beside the main one.
+    """
     return json.dumps(
         {
             "file": str(path),

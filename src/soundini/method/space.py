@@ -1,4 +1,7 @@
-"""Convert between frames and the space in which a diffusion model (the *prior*) samples: pixels or latents."""
+"""Convert between frames and the space in which a diffusion model (the *prior*) samples: pixels or latents.
+
+The losses see a latent prediction decoded, because CLIP and the optical flow need pixels.
+"""
 
 import torch
 import torch.nn.functional as F

@@ -211,6 +211,9 @@ class LPIPS(TapDistance):
     With the same weights, it is equal to the authors' ``lpips`` package. The receptive fields of the five taps are 5, 14, 40, 92
     and 196 px wide, so that pixels outside ``weight`` can influence the result. Images need sides of at least 16 px.
 
+    That package is not used, because its version 0.1.4 cannot load its own weights under torch 2.16, and because it computes the
+    features of the source again at every step.
+
     Args:
         trunk: torchvision's VGG16 weights, ``features.{i}.weight`` and ``.bias``. Weights of the classifier are ignored.
         lins: the learned channel weights, ``lin{k}.model.1.weight`` for k = 0..4. Other keys are ignored.

@@ -1,6 +1,8 @@
 """Compute fine mattes: the large parser (DINOv2) segments keyframes, and figures are segmented again in enlarged crops.
 
 A figure is a person, an animal or a vehicle. ``front`` is the per-pixel probability of all figures together.
+
+Graffiti or smoke can be taken for a part of a small figure, and the ground in a narrow gap between legs can stay in its matte.
 """
 
 from collections.abc import Iterable, Iterator, Sequence

@@ -33,7 +33,7 @@ _GROUND_ODDS_RAMP = (0.7, 1.4)
 def find_dry_part(alpha: np.ndarray) -> np.ndarray:
     """Return a mask that is 0 around the lower legs of one figure, and 1 on the rest of the figure.
 
-    A leg is thin, and stands below the trunk. Anything else may be a head.
+    A leg is thin, and stands below the trunk. Anything else may be a head, which none of our networks detects.
     """
     dry = np.zeros(alpha.shape, np.float32)
     if (box := box_above(alpha, 0.02, 2)) is None or alpha.max() <= 0.5:

@@ -212,6 +212,8 @@ class ParsedMattes[ParserT: Parser]:
     Only keyframes are parsed: frames 5, 11, 17 and so on, and the first and the last. The optical flow carries their
     probabilities to the other frames from both sides, and on into the next keyframe. A jump cut gets a keyframe on each side.
 
+    The small parser finds a patterned floor only in patches, and can lose a pale figure on a pale ground for a few frames.
+
     Attributes:
         min_iou: the middle frame is corrected if the figures warped there from the two keyframes have a lower IoU.
         min_gap_frames: minimum number of frames between two keyframes for such a correction.

@@ -107,6 +107,8 @@ class FittedOutlines:
 class SteadyOutlines:
     """The :data:`Outlines` of a frame, averaged with those of the frames on both sides. Fitting by colour flickers.
 
+    A running average over all earlier frames would lag behind the motion, and make a frame depend on more than its neighbours.
+
     Args:
         neighbours: the outlines of each adjacent frame, with the flow from this frame to it, ``[h, w, 2]`` of any size.
     """

@@ -2,6 +2,8 @@
 
 The compositor does so before it puts a new background behind a portrait, or behind the things on a table. A figure is a
 person, an animal or a vehicle that the scene parser has found.
+
+Fur and single hairs keep a hard edge where the old background had their colour.
 """
 
 from functools import reduce

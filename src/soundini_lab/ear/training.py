@@ -1,4 +1,7 @@
-"""Distil the *teacher*, YAMNet, into the network of our sound classifier. Both get the same augmented windows of sound."""
+"""Distil the *teacher*, YAMNet, into the network of our sound classifier. Both get the same augmented windows of sound.
+
+YAMNet's features tell everyday sounds apart far better than Whisper's, and learning them needs no labels.
+"""
 
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,8 @@
 """Tables of the preset values of earlier releases, and of the settings that were removed.
 
 A stored recipe lists every setting, whether or not the user changed it. A value in these tables came from a preset, so the
-migration replaces it with the current one. Any other value is the user's, and is kept or reported as dropped.
+migration replaces it with the current one. Any other value is the user's, and is kept or reported as dropped. The
+values of releases before 0.6 are known only as a set, so a user's change from one of them to another goes unreported.
 """
 
 from collections import defaultdict

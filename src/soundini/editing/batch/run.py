@@ -116,7 +116,10 @@ def _delete_job_if(folder: Path, *states: str) -> None:
 
 
 class Manifest:
-    """A file of JSON lines, one for each row that ended. Lines of earlier runs stay, except for an incomplete last one."""
+    """A file of JSON lines, one for each row that ended. Lines of earlier runs stay, except for an incomplete last one.
+
+    A line's ``state`` is ``done``, ``skipped`` or ``failed``.
+    """
 
     def __init__(self, path: Path, place: Place) -> None:
         self._path = path

@@ -1,6 +1,8 @@
 """Choose the models and the preset from which an edit starts, before its options are applied.
 
-That is the paper's method, unless the options name something else or this machine lacks PyTorch or CLIP.
+That is the paper's method, although it takes minutes, because the project exists for it. The options can name something else, and
+a stored recipe keeps its way, because its user chose that picture. If this machine lacks PyTorch or CLIP, a plain edit draws
+instead of failing, so that the light installation still gives a result.
 """
 
 from collections.abc import Callable, Mapping, Sequence

@@ -1,4 +1,4 @@
-"""The cracks of an earthquake, in the ground and in walls.
+"""The cracks of an earthquake, in the ground and in walls. They stay sharp on a wall that is out of focus.
 
 One tile of branching cracks is grown from the seed, and repeated over the ground in perspective or flat over the walls. The
 *opening*, from 0 to 1, says how far they have spread. Points are complex numbers: right + i away on the ground, and right + i

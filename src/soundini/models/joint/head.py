@@ -63,7 +63,10 @@ class SoundHead(nn.Module):
 
 
 class HeadSpace(PhraseSpace):
-    """CLIP with our trained sound encoder. Sound classes that a user specifies are still embedded by their phrases."""
+    """CLIP with our trained sound encoder. Sound classes that a user specifies are still embedded by their phrases.
+
+    Phrases can be changed without training, so a user's own rows of the table take effect too.
+    """
 
     def __init__(self, clip: ClipTowers, ear: Ear, head: Path) -> None:
         super().__init__(clip, ear)

@@ -18,6 +18,8 @@ if TYPE_CHECKING:
 class JointSpace(EmbedsImages, Protocol):
     """A common space of images and sounds, in which the cosine measures how well they match.
 
+    To be guided by a text, it also needs ``embed_text``. Otherwise, CLIP chooses the kind of sound that the text describes.
+
     Attributes:
         dim: length of an embedding.
         sample_rate: sample rate in Hz of the sound for :meth:`embed_sound`.

@@ -1,4 +1,7 @@
-"""The paper's diffusion model: the U-Net of OpenAI's guided-diffusion (ADM), built as a ``UNet2DModel`` of diffusers."""
+"""The paper's diffusion model: the U-Net of OpenAI's guided-diffusion (ADM), built as a ``UNet2DModel`` of diffusers.
+
+That class brings gradient checkpointing and fused attention.
+"""
 
 import json
 from dataclasses import dataclass, replace

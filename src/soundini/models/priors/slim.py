@@ -1,6 +1,7 @@
 """The slim prior, which is the diffusion model of the default edit.
 
-It is a small, unconditional U-Net that corrects a Wiener filter, the best linear denoiser of photographs.
+It is a small, unconditional U-Net that corrects a Wiener filter, the best linear denoiser of photographs. The filter does most
+of the denoising, so a network of a million parameters can learn the rest on a CPU.
 """
 
 import math

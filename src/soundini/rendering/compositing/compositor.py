@@ -1,7 +1,8 @@
 """Composite an edit into the footage. This is the last step for every sound, whether its edit is drawn, painted or sampled.
 
 An edit is made on the *stage*: the frame without its black bars, its camera roll and its fade. The compositor gives the edit the
-grain, sharpness, fade and monochrome tint of the footage, and puts back the figures that stand in front.
+grain, sharpness, fade and monochrome tint of the footage, and puts back the figures that stand in front. Those come last,
+so that no effect can cover a kept figure, and it does not flicker when the parser misses it in a frame.
 """
 
 from collections import deque
@@ -230,6 +231,7 @@ def _without_moved_detail(frame: np.ndarray, before: np.ndarray, after: np.ndarr
 
 
 def _add_enlarged_change(frame: np.ndarray, before: np.ndarray, after: np.ndarray) -> np.ndarray:
+    """Enlarge only the difference that an edit has made, so that the frame keeps its own detail."""
     change = cv2.subtract(after, before, dtype=cv2.CV_16S)
     change = cv2.resize(change, frame.shape[1::-1], interpolation=cv2.INTER_CUBIC)
     return cv2.add(frame, change, dtype=cv2.CV_8U)

@@ -108,7 +108,7 @@ def steady_light(log_light: np.ndarray, earlier: np.ndarray) -> np.ndarray:
 
 
 def find_face(image: np.ndarray, inside: np.ndarray, unit: float) -> np.ndarray:
-    """Guess where a person's face is: the highest large patch in the colour of skin."""
+    """Guess where a person's face is: the highest large patch in the colour of skin. That fails in monochrome footage."""
     red, green, blue = cv2.split(np.log(blur(image, 1.0) + np.float32(10)))
     skin = inside * smoothstep(red - green, *_SKIN_HUES) * (green - blue > -0.15)
     reach = np.ones((1 + 2 * round(0.03 * unit),) * 2, np.uint8)

@@ -1,6 +1,9 @@
 """Fit a plane to the region on which a texture is tiled, and track its homography through a shot.
 
 Lengths are in frame heights. The *size* of a region is the square root of its area.
+
+The plane moves with the points that were tracked for the camera's motion. Optical flow that is added up while editing would make
+its position depend on the frames that were edited before, so a preview would differ from the final video.
 """
 
 from collections.abc import Iterable, Iterator, Sequence

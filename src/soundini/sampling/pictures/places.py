@@ -2,6 +2,8 @@
 
 A place is out of focus behind a portrait. One that is in focus is a *world*. Its *scenery* is a panorama of the sky and the far
 land, which is drawn procedurally and, for a world, refined once by sampling. This file also gives the motion of its ground.
+
+The small prior cannot compose a landscape, but it keeps a drawn horizon and adds detail. Out of focus, that detail gains nothing.
 """
 
 from collections.abc import Sequence

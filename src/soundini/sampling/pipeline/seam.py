@@ -2,6 +2,7 @@
 
 Two windows share one frame, at their *seam*. The later window does not sample that frame again. It replays the frame's noise,
 predicted clean image x̂ and gradient from each step, and these are propagated along the optical flow to the new frames.
+Sampling several shared frames twice would cost more, and a cross-fade between them would show two pictures.
 """
 
 from collections import deque

@@ -2,6 +2,7 @@
 
 The paper starts from the source, and pastes the result through the mask. Our small prior needs more help: the region is
 tinted with the colour of what the sound calls for, and foam, the glow of a fire or the streak of a bolt are painted in.
+From the source, the prior would keep much of the old surface, and from noise alone it makes harsh black-and-white patterns.
 """
 
 from dataclasses import dataclass, replace

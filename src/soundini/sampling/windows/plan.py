@@ -2,6 +2,8 @@
 
 A *window* is a run of frames that is sampled together. Only its *keyframes* are sampled, and the others are interpolated. A *row*
 is the index of a frame within the edited part. ``sampling/README.md`` describes each :data:`Kind` of entry.
+
+A plan is complete before sampling begins, so the total number of steps is known, and a resumed job takes the same steps.
 """
 
 import math

@@ -3,6 +3,9 @@
 The cast is the main figures (people, animals and vehicles) with what they hold or ride, or the things on a table. Its *lead* is
 the most prominent figure. The scene parser proposes areas, and SAM segments each object in them. SAM is prompted with boxes,
 because at a point it would find a shirt or a wheel, and many points together confuse it.
+
+The parser's own mattes are not used, because they join a crowd to the lead and flicker, and no old scene hides that. Limbs that
+SAM has dropped are taken from the parser in one frame only, and then followed. Added in every frame, they would flicker.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -27,6 +30,7 @@ if TYPE_CHECKING:
     from soundini.models.sam import Sam
 
 MAX_OBJECTS = 6
+"""Maximum number of objects that are chosen for a cast."""
 
 _WORK_SIDE = 320
 """Longer side in pixels at which objects are chosen."""

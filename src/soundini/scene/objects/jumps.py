@@ -15,6 +15,8 @@ _MAX_JUMP_SECONDS = 0.9
 class JumpHeights:
     """Detects jumps: a figure is in the air while its lowest row is higher than both shortly before and shortly after.
 
+    A jump at the very beginning or end of a shot is therefore missed.
+
     Args:
         logits: returns the figure's logits in a frame of the shot.
     """

@@ -2,6 +2,9 @@
 
 It hears overlapping windows of a spectrogram, whose time steps of 10 ms are called *columns*. *Shares* are class probabilities,
 and a *passage* is a stretch with one kind of sound. ``soundini train ear`` trains the network.
+
+Its two helpers, :mod:`.voices` and :mod:`.course`, read only the spectrogram. So they need no new training when the ear changes,
+and the sound encoder needs none when they do.
 """
 
 import json

@@ -2,7 +2,9 @@
 
 Such noise raises the bass alone, whereas rain, fire and waves swell in the treble too. Thunder and drums also raise the bass
 alone, but last longer than a bump. Wind cannot be told from thunder, so it is only turned down if the user or the file's name
-says what the sound is. A *share* is a class probability, and a *step* lasts 23 ms.
+says what the sound is, and real thunder can then be lost too. A bump with a sharp click is taken for a bang.
+
+A *share* is a class probability, and a *step* lasts 23 ms.
 """
 
 from collections.abc import Collection

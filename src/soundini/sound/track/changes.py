@@ -1,6 +1,7 @@
 """Measure how long one sound takes to turn into the next: at once, or by a crossfade.
 
 The edit takes as long to change, for example from a meadow to a sea. Times are counted in *steps* of 50 ms.
+A crossfade between uneven sounds is often taken for a cut.
 """
 
 from itertools import combinations

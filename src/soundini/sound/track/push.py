@@ -2,6 +2,9 @@
 
 The push is the loudness relative to the seconds around it. It is measured in the recording and not along the frames, so an
 excerpt gets the values that it has in the whole edit. The *driver* is the sound that the edit follows.
+
+Neither the timbre nor the absolute level is used. The ear's features hardly tell a gentle recording from a violent one of the
+same kind, and the absolute level says more about the microphone than about the waves.
 """
 
 import math

@@ -1,4 +1,7 @@
-"""Connect to a Ray cluster, and describe the resources of its workers."""
+"""Connect to a Ray cluster, and describe the resources of its workers.
+
+Ray needs the same Python on all nodes, down to the patch number. A client of ``ray://`` may have another patch number.
+"""
 
 import logging
 import os

@@ -222,7 +222,7 @@ def test_the_page_names_what_there_is():
     assert len(settings) >= 8
     assert settings <= set(setting_names(Recipe))
     verbs = set(re.findall(r"soundini weights ([a-z-]+)", page))
-    assert verbs == {"list", "fetch", "import", "verify", "where"}
+    assert verbs == {"list", "fetch", "import", "verify", "where", "make-random"}
 
 
 @pytest.mark.long

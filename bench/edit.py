@@ -17,7 +17,6 @@ import av
 from measuring import Usage, machine, run_measured, with_empty_store, write_section
 from PIL import Image, ImageOps
 
-from soundini import __version__
 from soundini.media.synthetic import demo_clip
 from soundini.media.synthetic.sounds import write_wav
 from soundini.media.synthetic.synthetic import SYNTHETIC
@@ -52,10 +51,7 @@ QUICKER = (
     Case("material", HALF_HD, SECONDS, "--text gold --mattes fine", sound=""),
 )
 CASES = (
-    *(
-        Case("the paper's method", HALF_HD, SECONDS, "--preset pipeline", sound)
-        for sound in ("fire", "sea", "birds")
-    ),
+    *(Case("the paper's method", HALF_HD, SECONDS, sound=x) for x in ("fire", "sea", "birds")),
     *QUICKER,
 )
 
@@ -88,7 +84,7 @@ def write_case(case: Case, shot: list[Image.Image], path: Path) -> None:
             film.mux(packet)
 
 
-def measure(case: Case, clip: Path, environment: dict[str, str] | None = None) -> Usage:
+def measure(case: Case, clip: Path) -> Usage:
     """Run the command on a clip and a synthetic sound, which it has to recognise."""
     with tempfile.TemporaryDirectory() as name:
         sound, job, output = (Path(name, f) for f in ("take.wav", "job", "out.mp4"))
@@ -97,23 +93,24 @@ def measure(case: Case, clip: Path, environment: dict[str, str] | None = None) -
             write_wav(sound, SYNTHETIC[case.sound](max(case.seconds, 4.0)))
             command += ["--sound", str(sound)]
         command += ["--job", str(job), "-o", str(output)]
-        return run_measured(command, with_empty_store(Path(name)) | (environment or {}))
+        return run_measured(command, with_empty_store(Path(name)))
 
 
 def row(case: Case, usage: Usage) -> str:
     figures = f"{usage.cpu_seconds:.0f} | {usage.peak_gb:.1f}"
-    return f"| {case.label} | {case.sound or 'none'} | `{case.options}` | {figures} |"
+    options = f"`{case.options}`" if case.options else "none"
+    return f"| {case.label} | {case.sound or 'none'} | {options} | {figures} |"
 
 
 def report(rows: list[str], scale: float) -> str:
     table, shown = "\n".join(rows), CASES[0].scaled(scale)
     return f"""## Time and memory
 
-| way | sound | options | processor seconds | peak memory, GiB |
+| edit | sound | options | processor seconds | peak memory, GiB |
 |---|---|---|---:|---:|
 {table}
 
-*By `python bench/edit.py` with release {__version__}, on {machine()}. Each row is one run of `soundini edit` with an \
+*By `python bench/edit.py`, on {machine()}. Each row is one run of `soundini edit` with an \
 empty store, on {shown.seconds:g} s of {shown.size[1]}p at {FRAME_RATE} frames a second.*
 """
 

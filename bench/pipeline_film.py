@@ -191,9 +191,9 @@ def film(media: Path, kept: Path, output: Path) -> None:
         for before, after in zip(*edit(x, media, kept), strict=True)
     )
     pictures = [with_sound(frame, sound, heard, i / FRAME_RATE) for i, frame in enumerate(frames)]
-    write_film(pictures, sound.samples, output / "pipeline.mp4", crf=27)
+    write_film(pictures, sound.samples, output / "pipeline.mp4", crf=29)
     first, *others = pictures[1::2]
-    how = {"duration": 2000 // FRAME_RATE, "loop": 0, "quality": 32, "method": 5, "kmax": 1}
+    how = {"duration": 2000 // FRAME_RATE, "loop": 0, "quality": 24, "method": 5, "kmax": 1}
     first.save(output / "pipeline.webp", save_all=True, append_images=others, **how)
 
 

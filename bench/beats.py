@@ -6,7 +6,7 @@ A loop begins on the first beat of a bar, and its name ends with its number of b
 is no dependency. A beat is right within one frame at 24 frames a second. Half or twice the tempo counts too, as it does when
 people tap. Excerpts are edits of three seconds, which are compared with one of the whole song.
 
-The figures of docs/measured.md are for ``recorded/dubstep.flac`` (16 beats) of github.com/MTG/essentia-audio, and for these of
+Our loops are ``recorded/dubstep.flac`` (16 beats) of github.com/MTG/essentia-audio, and these of
 ``etc/samples/loop_*.flac`` in github.com/sonic-pi-net/sonic-pi:
 
     beats  loops

@@ -184,9 +184,8 @@ def _member_lines(subject: griffe.Object) -> list[str]:
 
 
 def _line(subject: griffe.Object) -> str:
-    """Return the name with the names of its parameters, and the first paragraph of its docstring."""
-    parameters = [] if subject.is_attribute else [x.name for x in subject.parameters]
-    shown = [name for name in parameters if name not in ("self", "cls") and name[0] != "_"]
+    """Return the signature without types, and the first paragraph of the docstring."""
+    shown = [] if subject.is_attribute else _parameters(subject, typed=False)
     call = f"({', '.join(shown)})" if shown or subject.is_function else ""
     summary = subject.docstring.value.partition("\n\n")[0]
     return f"- `{subject.name}{call}`: {_prose(' '.join(summary.split()))}"
@@ -212,17 +211,23 @@ def _members(subject: griffe.Object) -> list[griffe.Object]:
     return [each for each in own if not each.name.startswith("_") or each.name == "__call__"]
 
 
-def _signature(subject: griffe.Object, name: str) -> str:
+def _parameters(subject: griffe.Object, *, typed: bool) -> list[str]:
     stars = {griffe.ParameterKind.var_positional: "*", griffe.ParameterKind.var_keyword: "**"}
     written = []
     for each in subject.parameters:
         is_first_keyword = not any(word.startswith("*") for word in written)
         if each.kind is griffe.ParameterKind.keyword_only and is_first_keyword:
             written.append("*")
-        if each.name not in ("self", "cls"):
-            kind = f": {each.annotation}" if each.annotation else ""
-            default = f" = {each.default}" if each.default and each.kind not in stars else ""
+        if each.name not in ("self", "cls") and not each.name.startswith("_"):
+            kind = f": {each.annotation}" if typed and each.annotation else ""
+            equals = " = " if kind else "="
+            default = f"{equals}{each.default}" if each.default and each.kind not in stars else ""
             written.append(f"{stars.get(each.kind, '')}{each.name}{kind}{default}")
+    return written
+
+
+def _signature(subject: griffe.Object, name: str) -> str:
+    written = _parameters(subject, typed=True)
     if subject.is_class and not written:
         return f"class {name}"
     start = f"class {name}" if subject.is_class else name

@@ -147,7 +147,7 @@ class MaskOptions:
     """Parts of the scene, joined by commas: sky, ground, water, plants, building, mountain, person, animal, vehicle, background.
     By default, the effect goes where it belongs."""
     whole_frame: FlagCreatePairsOff[bool] = False
-    """Edit everything."""
+    """Edit everything. A sampled edit keeps the subject, and makes a world around it."""
     keep: UseAppendAction[Annotated[tuple[str, ...], option("X,Y|PARTS|PATH")]] = ()
     """Something to protect, which stays in front of the edit and is only lit by it: an object as for --object, parts such as
     animal, or a mask. FRAME=PATH is tracked through its shot. May be repeated; none removes the recipe's values."""

@@ -51,7 +51,10 @@ QUICKER = (
     Case("material", HALF_HD, SECONDS, "--text gold --mattes fine", sound=""),
 )
 CASES = (
-    *(Case("the paper's method", HALF_HD, SECONDS, sound=x) for x in ("fire", "sea", "birds")),
+    *(
+        Case("the paper's method", HALF_HD, SECONDS, "--preset pipeline", sound)
+        for sound in ("fire", "sea", "birds")
+    ),
     *QUICKER,
 )
 
@@ -98,8 +101,7 @@ def measure(case: Case, clip: Path) -> Usage:
 
 def row(case: Case, usage: Usage) -> str:
     figures = f"{usage.cpu_seconds:.0f} | {usage.peak_gb:.1f}"
-    options = f"`{case.options}`" if case.options else "none"
-    return f"| {case.label} | {case.sound or 'none'} | {options} | {figures} |"
+    return f"| {case.label} | {case.sound or 'none'} | `{case.options}` | {figures} |"
 
 
 def report(rows: list[str], scale: float) -> str:

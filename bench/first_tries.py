@@ -53,8 +53,10 @@ def edit(case: Case, clones: Path, sounds: Path, folder: Path) -> Path:
         write_clip(source, excerpt(case, clones), FRAME_RATE)
         shutil.copyfile(sounds / case["recording"], take)
         command = [sys.executable, "-m", "soundini", "edit", source, "--sound", take, "-o", edited]
-        options = ["--whole-frame"] if case["kind"] == "world" else []
-        subprocess.run([*command, *options], stdin=subprocess.DEVNULL, check=True)
+        region = ["--whole-frame"] if case["kind"] == "world" else []
+        subprocess.run(
+            [*command, "--preset", "pipeline", *region], stdin=subprocess.DEVNULL, check=True
+        )
     return edited
 
 

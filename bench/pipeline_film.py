@@ -53,7 +53,7 @@ WAVE = Shot(JUGGLER, "waves", 11.5, seconds=3)
 WORLD = Shot(JUGGLER, "soundtrack", options="--whole-frame", seconds=4)
 """The shots of the film. The second goes on where the first ends."""
 SOUNDTRACK = (("birds", 2, 0.8), ("fireplace", 2, 1.0))
-"""The world's recordings in equal parts, each with the second at which it begins and its relative level."""
+"""The recordings that play in turn under the second shot, each with the second at which its excerpt begins and its volume."""
 CHANGE = Shot(PALMS, "fireplace", seconds=5)
 CROSSFADE = 1.9, 2.6
 """Seconds at which the fire of that edit begins to fade into the waves, and at which it is gone."""
@@ -153,7 +153,7 @@ def edit(shot: Shot, media: Path, kept: Path) -> tuple[list[Image.Image], list[I
         write_excerpt(shot, media, source)
         write_wav(take, sound_of(shot, media))
         command = [sys.executable, "-m", "soundini", "edit", source, "--sound", take, "-o", edited]
-        subprocess.run([*command, *shot.options.split()], check=True)
+        subprocess.run([*command, "--preset", "pipeline", *shot.options.split()], check=True)
     return read_film(source), read_film(edited)
 
 

@@ -108,8 +108,9 @@ def commands() -> str:
         rows = sorted(_options(text), key=lambda row: _flag(row[0]).replace("--", "~"))
         description = text.partition("╭")[0].partition("\n\n")[2].strip()
         if command[0] in OF_THE_LABORATORY:
-            summary = description.partition("\n")[0]
-            of_the_laboratory += [(f"`soundini {' '.join(command)}`", summary)] * bool(rows)
+            if rows:  # a group of commands has no options
+                summary = description.partition("\n")[0]
+                of_the_laboratory.append((f"`soundini {' '.join(command)}`", summary))
             continue
         parts += [f"## soundini {' '.join(command)}", _escaped(description)]
         own = [row for row in rows if row not in of_edit]
@@ -160,7 +161,7 @@ def reference(*paths: str) -> str:
     parts = []
     for path in paths:
         subject = _find(path)
-        title = f"{path.split('.')[-2]}." * subject.parent.is_class + subject.name
+        title = ".".join(path.split(".")[-2:]) if subject.parent.is_class else subject.name
         parts.append(f"### {title}".replace("__", r"\_\_"))
         parts.append(f"```text\n{_signature(subject, path)}\n```")
         parts += _docstring(subject)

@@ -17,7 +17,7 @@ from unittest.mock import Mock, patch
 import griffe
 from fastapi.openapi.utils import get_openapi
 
-from soundini.config.help import describe, grouped_settings, values_of
+from soundini.config.help import grouped_settings, values_of
 from soundini.config.presets import load_preset, setting
 from soundini.main import parse
 from soundini.rendering.drawing.catalog import catalog
@@ -60,7 +60,12 @@ def settings() -> str:
     parts = []
     for title, fields in grouped_settings().items():
         rows = [
-            (f"`{name}`{options.get(name, '')}", describe(x), values_of(x), _in_presets(name))
+            (
+                f"`{name}`{options.get(name, '')}",
+                _prose(x.description or ""),
+                values_of(x),
+                _in_presets(name),
+            )
             for name, x in fields.items()
         ]
         head = "setting", "what it does", "values", "in the presets"
@@ -163,7 +168,7 @@ def reference(*paths: str) -> str:
         subject = _find(path)
         title = ".".join(path.split(".")[-2:]) if subject.parent.is_class else subject.name
         parts.append(f"### {title}".replace("__", r"\_\_"))
-        parts.append(f"```text\n{_signature(subject, path)}\n```")
+        parts.append(f"```text\n{_signature(subject, title)}\n```")
         parts += _docstring(subject)
         if members := _member_lines(subject):
             parts.append("\n".join(["Members:", "", *members]))

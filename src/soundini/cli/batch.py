@@ -31,11 +31,8 @@ if TYPE_CHECKING:
 class Batch:
     """Edit many videos with many sounds, listed in a file. All rows are checked first, and finished rows are skipped.
 
-    For example, with these keys in jobs.yaml (docs/jobs.md explains all keys):
-    - video: clips/*.mp4
-    - sound: [fire.wav, rain.wav]
-    - mask: masks/{video}.png
-    - output: edited
+    For example, jobs.yaml may hold {video: "clips/*.mp4", sound: [fire.wav, rain.wav], output: edited}. docs/jobs.md
+    explains all keys.
     """
 
     file: Positional[Annotated[Path, arg(metavar="JOBS.yaml|JOBS.jsonl")]]
@@ -46,8 +43,8 @@ class Batch:
     dry_run: FlagCreatePairsOff[bool] = False
     """Check everything, print what would be done, and write nothing."""
     again: FlagCreatePairsOff[bool] = False
-    """Redo rows that another release finished with other settings or models, that have rougher mattes, or that
-    were drawn and would now get the paper's method. By default they are kept."""
+    """Also redo finished rows whose defaults, models or mattes would be different now, such as rows that were drawn
+    because CLIP was missing."""
     force: Force = False
     """Replace files that soundini did not write."""
     cluster: Annotated[str | None, option("auto|ray://HOST:PORT")] = None

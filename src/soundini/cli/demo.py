@@ -39,7 +39,7 @@ class Demo:
     """Set a bicycle on fire by a synthetic crackle, first drawn and then by the paper's method; or edit media of your own."""
 
     output: Annotated[Path, arg(metavar="FOLDER", aliases=("-o",))] = Path("demo")
-    """Folder of the results. Without --video, it also gets those of the manual's example files that it lacks."""
+    """Folder of the results. Without --video, the manual's example files are written there too, unless they exist."""
     video: Annotated[Path | None, option("VIDEO")] = None
     """Your own video; 24 frames of it are edited."""
     sound: Annotated[str | None, option("SOUND", "-s")] = None
@@ -49,7 +49,7 @@ class Demo:
     preset: Annotated[str | None, option("NAME")] = None
     """The preset of the first edit, as for soundini edit; by default fast, which draws."""
     models: Annotated[str | None, option("PACK")] = None
-    """The models of the first edit, likewise."""
+    """The models of the first edit, as for soundini edit."""
     sampled: FlagCreatePairsOff[bool] = False
     """Download CLIP (605 MB) if it is missing. With CLIP, a second edit by the paper's method follows, by default unless a
     preset or models are named."""

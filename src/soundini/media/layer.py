@@ -81,7 +81,7 @@ _INVERSE_ALPHAS = (255 / np.arange(256).clip(1)).astype(np.float32)
 
 
 def layer(source: np.ndarray, edit: np.ndarray, hidden: np.ndarray | None = None) -> np.ndarray:
-    """Return the effect of an edit on a transparent background. Placed over the source, it gives the edit to within a level.
+    """Return the effect of an edit on a transparent background. Over the source, it gives the edit to within one grey level.
 
     With the source ``s`` and the edit ``e`` in [0, 1], alpha is the least that can give the edit, or ``hidden`` if that is more.
     A channel that gets darker needs ``(s - e) / s``, and one that gets lighter needs ``(e - s) / (1 - s)``. The colour is

@@ -101,7 +101,7 @@ class TrainSceneParser(RunOptions):
 
 @dataclass(frozen=True, kw_only=True)
 class TrainEar(RunOptions):
-    """Train the ear, which names sounds, from scratch. The shipped recipe takes over three processor hours.
+    """Train the ear, which names sounds, from scratch. The shipped recipe takes hours.
 
     It learns YAMNet's features and classes on altered mixtures. Then its head is fitted on the labels.
     The decoded recordings are kept in the run's folder cache/.

@@ -144,6 +144,7 @@ def masks_of_parts(
 
     Args:
         names: such as ``sky``, ``person,animal`` or ``Plants and buildings``. ``background`` is everything but people.
+        frames: RGB arrays, ``uint8 [H, W, 3]``. Convert PIL images with ``np.asarray``.
         tight: whether the masks reach up to the outlines of people, animals and vehicles, without a rim.
         mattes: the matte source; by default the embedded parser.
         first: number of the first frame in its video.

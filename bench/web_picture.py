@@ -2,7 +2,7 @@
 
     python bench/web_picture.py CLIP SOUND [-o docs/images/web.webp]
 
-CLIP should last about three seconds. It needs Chromium's headless shell, and: soundini weights fetch recommended
+CLIP should last about three seconds. It needs Chromium's headless shell, a Korean font, and: soundini weights fetch recommended
 """
 
 import io

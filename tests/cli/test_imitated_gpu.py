@@ -83,6 +83,18 @@ seen = sam.encode(np.zeros((64, 64, 3), np.uint8), 64)
 memory = sam.remember(seen, sam.propose(seen, [(0.5, 0.5, 1)])[0])
 assert np.isfinite(sam.propose(seen, [], [memory])[0].logits).all()
 """
+DINO = """
+import numpy as np, torch
+from transformers import Dinov2Config, Dinov2Model
+from safetensors.torch import save_file
+from soundini.scene.large_network import Backbone
+
+model = Dinov2Model(Dinov2Config(hidden_size=384, num_attention_heads=6, image_size=70))
+save_file(model.state_dict(), {file!r})
+image = np.random.default_rng(0).integers(0, 256, (42, 70, 3), np.uint8)
+there, here = (Backbone({file!r}, device)(image, 15) for device in ("gpu", "cpu"))
+np.testing.assert_allclose(there, here, atol=1e-3)
+"""
 WITH_SAM = """
 import threading
 from unittest.mock import patch
@@ -134,6 +146,10 @@ def test_it_refuses_what_a_gpu_refuses(run_there, home):
 
 def test_sam_runs_there(run_there, home):
     run_there(SAM, home)
+
+
+def test_dinov2_computes_there_what_opencv_does(run_there, home):
+    run_there(DINO.format(file=str(home / "dinov2.safetensors")), home)
 
 
 def test_the_pipeline_and_an_encoder_with_weights_run_there(run_there, installed):

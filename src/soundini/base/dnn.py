@@ -68,6 +68,25 @@ class Value:
     channels: int
 
 
+@dataclass(frozen=True)
+class Layer:
+    """An operator of ONNX, with the names of its inputs and its output."""
+
+    operator: str
+    inputs: list[str]
+    output: str
+    attributes: Mapping[str, _Attribute]
+
+    def onnx(self) -> bytes:
+        """Serialise a ``NodeProto``."""
+        return _protobuf(
+            *((1, name) for name in self.inputs),
+            (2, self.output),
+            (4, self.operator),
+            *((5, _attribute(name, value)) for name, value in self.attributes.items()),
+        )
+
+
 class Graph:
     """A network under construction, for one input of any size.
 
@@ -83,8 +102,8 @@ class Graph:
         self.weights = weights
         self._tokens = tokens
         self.input = Value("input", channels)
-        self._nodes: list[bytes] = []
-        self._constants: list[bytes] = []
+        self.layers: list[Layer] = []
+        self.constants: dict[str, np.ndarray] = {}
 
     def conv(
         self,
@@ -205,9 +224,9 @@ class Graph:
     def onnx(self, *outputs: Value) -> bytes:
         """Serialise the graph as an ONNX model."""
         graph = _protobuf(
-            *((1, node) for node in self._nodes),
+            *((1, layer.onnx()) for layer in self.layers),
             (2, "soundini"),
-            *((5, constant) for constant in self._constants),
+            *((5, _tensor(name, values)) for name, values in self.constants.items()),
             (11, self._value_info(self.input)),
             *((12, self._value_info(output)) for output in outputs),
         )
@@ -226,23 +245,15 @@ class Graph:
     def _layer(
         self, operator: str, inputs: list[str], channels: int, **attributes: _Attribute
     ) -> Value:
-        """Append a ``NodeProto`` with an ONNX operator, and return its output."""
-        output = Value(f"layer{len(self._nodes)}", channels)
-        node = _protobuf(
-            *((1, name) for name in inputs),
-            (2, output.name),
-            (4, operator),
-            *((5, _attribute(name, value)) for name, value in attributes.items()),
-        )
-        self._nodes.append(node)
+        """Append a layer, and return its output."""
+        output = Value(f"layer{len(self.layers)}", channels)
+        self.layers.append(Layer(operator, inputs, output.name, attributes))
         return output
 
     def _constant(self, values: np.ndarray, kind: int = _FLOAT32) -> str:
-        """Append a ``TensorProto``, and return its name."""
-        name = f"constant{len(self._constants)}"
-        data = values.astype("<f4" if kind == _FLOAT32 else "<i8", copy=False).tobytes()
-        sides = ((1, side) for side in values.shape)
-        self._constants.append(_protobuf(*sides, (2, kind), (8, name), (9, data)))
+        """Add a constant, and return its name."""
+        name = f"constant{len(self.constants)}"
+        self.constants[name] = values.astype("<f4" if kind == _FLOAT32 else "<i8", copy=False)
         return name
 
 
@@ -284,6 +295,13 @@ def sigmoid(logits: np.ndarray) -> np.ndarray:
 def logit(probability: np.ndarray, eps: float) -> np.ndarray:
     """Invert :func:`sigmoid`. An ``eps`` above 0 keeps the result finite at probabilities of 0 and 1."""
     return np.log((probability + eps) / (1 - probability + eps))
+
+
+def _tensor(name: str, values: np.ndarray) -> bytes:
+    """Serialise a ``TensorProto``."""
+    kind = _INT64 if values.dtype.kind == "i" else _FLOAT32
+    sides = ((1, side) for side in values.shape)
+    return _protobuf(*sides, (2, kind), (8, name), (9, values.tobytes()))
 
 
 def _attribute(name: str, value: _Attribute) -> bytes:

@@ -23,7 +23,7 @@ from soundini.editing.passes import Pass, plan_pass, track_of
 from soundini.editing.regions import RegionSource, has_world, shows_only_flames
 from soundini.editing.request.edit import SELF, EditRequest, MaskRequest, way_of
 from soundini.editing.request.encoder import with_encoder
-from soundini.editing.request.mattes import chosen_mattes, with_mattes
+from soundini.editing.request.mattes import chosen_mattes, parser_device, with_mattes
 from soundini.editing.request.part import FootageKey, key_of
 from soundini.editing.request.paths import keyed_path
 from soundini.editing.request.unread import refuse_unused_settings
@@ -394,7 +394,8 @@ def _refining_mattes(
     if request.recipe.mattes == "fine":
         plain = yield from clip.reading()
         video = None if clip.video is None else clip.video.info.path
-        clip.reader.footage = replace(plain, mattes=FineMattes(plain, video))
+        mattes = FineMattes(plain, video, device=parser_device(request))
+        clip.reader.footage = replace(plain, mattes=mattes)
     if _follows_figures(request) and not is_world:
         yield from clip.reading()
         follow_figures(

@@ -42,10 +42,10 @@ class FineMattes:
     ``parser`` is still the small parser, so that fine and quick mattes share the cached results of object tracking.
     """
 
-    def __init__(self, footage: Footage, video: Path | None) -> None:
+    def __init__(self, footage: Footage, video: Path | None, device: str = "cpu") -> None:
         self.parser = footage.mattes.parser
         self._footage = footage
-        self._video = video
+        self._video, self._device = video, device
         self._source = lru_cache(2)(self._new_source)
         self._framings: dict[ShotFootage, Framing] = {}
 
@@ -71,7 +71,7 @@ class FineMattes:
         if shot:
             frames = spread_evenly(list(shot.copies), _SHOT_SAMPLES)
             samples = [brighten(shot.picture(frame)) for frame in frames]
-        parser = LargeParser(self.parser, samples, is_rough=is_rough)
+        parser = LargeParser(self.parser, samples, is_rough=is_rough, device=self._device)
         return CroppingMattes(parser, self._video and StoredClip(self._video, parser.fingerprint))
 
 

@@ -4,7 +4,7 @@ The head predicts class logits per patch, and upsamples them 4 times with a lear
 It is trained as ``Head`` of ``bench/train_large_parser.py``.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import lru_cache, partial
 from math import isqrt, sqrt
 from pathlib import Path
@@ -43,7 +43,9 @@ _MEAN = np.array([0.485, 0.456, 0.406], np.float32)
 _DEVIATION = np.array([0.229, 0.224, 0.225], np.float32)
 
 
-def _build_encoder(weights: Mapping[str, np.ndarray]) -> Network:
+def _build_encoder(
+    weights: Mapping[str, np.ndarray], device: str
+) -> Callable[[np.ndarray], np.ndarray]:
     """Build a network that maps tokens to their concatenated hidden states after each of :data:`LAYERS`."""
     graph = Graph(weights, WIDTH, tokens=True)
     states = [graph.input]
@@ -58,14 +60,19 @@ def _build_encoder(weights: Mapping[str, np.ndarray]) -> Network:
         x = graph.layer_norm(attended, f"{layer}.norm2", _NORM_EPS)
         x = graph.gelu(graph.linear(x, f"{layer}.mlp.fc1"))
         states.append(graph.add(attended, graph.linear(x, f"{layer}.mlp.fc2", gains[1])))
-    return Network(graph, graph.concat([states[number] for number in LAYERS]))
+    output = graph.concat([states[number] for number in LAYERS])
+    if device == "cpu":
+        return Network(graph, output)
+    from soundini.models.torch_graph import TorchNetwork
+
+    return TorchNetwork(graph, output, device)
 
 
 class Backbone:
-    def __init__(self, path: Path) -> None:
+    def __init__(self, path: Path, device: str = "cpu") -> None:
         with reading_weights(path, "DINOv2", fetched_as=LARGE_PARSER) as stored:
             weights = {published_name(name): value for name, value in stored.items()}
-            self._layers = _build_encoder(weights)
+            self._layers = _build_encoder(weights, device)
             kernel = weights["embeddings.patch_embeddings.projection.weight"]
             self._projection = kernel.reshape(WIDTH, -1).T
             first, positions = np.split(weights["embeddings.position_embeddings"][0], [1])

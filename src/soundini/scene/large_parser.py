@@ -64,26 +64,33 @@ class LargeParser(Parser):
     Args:
         samples: a few frames of the shot, which keep the classes consistent across it. If empty, each frame is parsed by itself.
         is_rough: whether to use fewer patches.
+        device: ``cpu``, which needs no torch, or the name of a GPU.
     """
 
     input_pixels = 512 * 288
 
     def __init__(
-        self, small: Parser, samples: Sequence[np.ndarray] = (), *, is_rough: bool = False
+        self,
+        small: Parser,
+        samples: Sequence[np.ndarray] = (),
+        *,
+        is_rough: bool = False,
+        device: str = "cpu",
     ) -> None:
         self.small = small
-        self._samples = samples
+        self._samples, self._device = samples, device
         self._patch_count = _FEW_PATCHES if is_rough else PATCHES
         self._weights = converted_file(LARGE_PARSER)
         weights = file_hash(HEAD_FILE), self._weights.stat().st_size
         identity = small.fingerprint, *weights, self._patch_count, _RULES_VERSION
+        identity += () if device == "cpu" else (device,)  # devices round differently
         digest = hashlib.blake2b(repr(identity).encode(), digest_size=12)
         for image in samples:
             digest.update(image.tobytes())
         self.fingerprint = digest.hexdigest()
 
     def parse_resized(self, image: np.ndarray) -> np.ndarray:
-        network = _network(self._weights)
+        network = _network(self._weights, self._device)
         patches = network.encode(image, self._patch_count)
         front = total_share(self.small.parse_resized(image), *FOREGROUND)
         coarse = network.logits(patches, self._encoded_samples)
@@ -100,7 +107,7 @@ class LargeParser(Parser):
 
     def figure_logits(self, crop: np.ndarray) -> np.ndarray:
         """Return the foreground logits (all figures together) of a crop, from DINOv2 alone."""
-        network = _network(self._weights)
+        network = _network(self._weights, self._device)
         logits = network.logits(network.encode(crop, _FEW_PATCHES), None)
         return np.logaddexp.reduce(logits[IS_FIGURE]) - np.logaddexp.reduce(logits[~IS_FIGURE])
 
@@ -108,7 +115,9 @@ class LargeParser(Parser):
     def _encoded_samples(self) -> list[Patches]:
         # The samples are also parsed individually at this size, so resizing them here gives cache hits.
         images = (shrink(each, self.input_size(each)) for each in self._samples)
-        return [_network(self._weights).encode(image, _FEW_PATCHES) for image in images]
+        return [
+            _network(self._weights, self._device).encode(image, _FEW_PATCHES) for image in images
+        ]
 
 
 def _likeliest_classes(images: Sequence[Patches]) -> np.ndarray:
@@ -169,8 +178,8 @@ def _between_things(table: np.ndarray, things: np.ndarray) -> np.ndarray:
     return near * closed * smoothstep(blur(table, 0.03 * len(table)), 0.03, 0.15)
 
 
-@once_per_file(1)
-def _network(weights: Path) -> LargeNetwork:
-    network = LargeNetwork(Backbone(weights), HEAD_FILE)
+@once_per_file(2)
+def _network(weights: Path, device: str) -> LargeNetwork:
+    network = LargeNetwork(Backbone(weights, device), HEAD_FILE)
     return_memory()  # building it leaves several copies of the weights behind
     return network

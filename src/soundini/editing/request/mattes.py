@@ -30,6 +30,19 @@ def needs_fine(request: EditRequest, *, covers_ground: bool = False) -> bool:
     )
 
 
+def parser_device(request: EditRequest) -> str:
+    """Return the GPU on which DINOv2 runs, or ``cpu``.
+
+    An edit that samples no frames does not load torch for this. Torch aborts if two threads use Apple's GPU.
+    """
+    if not any(recipe.samples_frames for recipe in request.recipes):
+        return "cpu"
+    from soundini.models.compute import pick_device
+
+    device = pick_device(request.recipe.compute.device)
+    return "cpu" if device.type in ("cpu", "mps") else str(device)
+
+
 def chosen_mattes(asked: str, is_needed: bool, notes: list[Message]) -> str:
     """Resolve the setting ``mattes``, falling back to ``quick`` if DINOv2 is not downloaded."""
     if asked == "quick" or (asked == "auto" and not is_needed):

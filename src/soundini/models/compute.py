@@ -8,7 +8,11 @@ from soundini.errors import ConfigError
 
 
 def pick_device(name: str = "auto", setting: str = "compute.device") -> torch.device:
-    """Return the named device; ``auto`` is CUDA if it works, otherwise the CPU. ``setting`` is named in the error message."""
+    """Return the named device; ``auto`` is CUDA if it works, otherwise the CPU. ``setting`` is named in the error message.
+
+    This limits the process to those algorithms of cuDNN that give the same result in every run.
+    """
+    torch.backends.cudnn.deterministic = True
     if name == "auto":
         return torch.device("cuda" if torch.cuda.is_available() and not cuda_fault() else "cpu")
     try:

@@ -2,6 +2,7 @@
 
 import json
 import pickle
+import threading
 from contextlib import closing
 from dataclasses import replace
 from functools import partial, partialmethod
@@ -40,6 +41,7 @@ from soundini import (
     layer,
     load_preset,
 )
+from soundini.base import threads
 from soundini.base.generators import finish
 from soundini.cli import job
 from soundini.editing import files
@@ -858,6 +860,35 @@ def test_the_first_step_does_not_wait_for_the_last_matte(on_lawn, prepare, parse
         with closing(edit.run(sources(edit))) as events:
             next(x for x in events if isinstance(x, StepDone))
     assert 0 < max(parsed) < 24
+
+
+@pytest.mark.parametrize("said", ["0s:sea,1.5s:birdsong", extra("0s:sea,1s:fire")])
+def test_spare_threads_do_not_change_the_frames(prepare, monkeypatch, said):
+    changes = []
+    for count in (2, 5):
+        monkeypatch.setattr(threads, "thread_count", lambda count=count: count)
+        changes.append(change_of(prepare([np.roll(STILL, i, 1) for i in range(20)], said)))
+    assert np.array_equal(*changes)
+
+
+def test_a_window_is_composited_while_the_next_is_sampled_until_it_is_cancelled(
+    prepare, monkeypatch
+):
+    may_go_on, begin = threading.Event(), regions._SurfaceCompositor.begin
+
+    def held_up(*arguments):
+        assert may_go_on.wait(60)
+        return begin(*arguments)
+
+    monkeypatch.setattr(threads, "thread_count", lambda: 5)
+    monkeypatch.setattr(regions._SurfaceCompositor, "begin", held_up)
+    before = {*threading.enumerate()}
+    with prepare([STILL] * 20) as edit, closing(edit.run(sources(edit))) as events:
+        next(each for each in events if isinstance(each, StepDone) and each.window == 1)
+        may_go_on.set()
+        later = next(each for each in events if isinstance(each, FrameDone))
+        assert later.index == 0
+    assert {*threading.enumerate()} <= before
 
 
 def test_a_frame_is_handed_on_before_the_rest_of_its_window_is_composited(

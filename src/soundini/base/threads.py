@@ -11,6 +11,8 @@ from typing import Any
 import cv2
 import psutil
 
+_MAX_SPARE_THREADS = 6
+"""Each of them holds the float images of a whole frame."""
 _lock = threading.Lock()
 _saved_counts: list[int] = []
 """OpenCV's number of threads at the start of each :func:`one_thread` block that is still running."""
@@ -23,6 +25,21 @@ def thread_count() -> int:
     requested = os.environ.get("OMP_NUM_THREADS", "")
     cores = min(cv2.getNumberOfCPUs(), psutil.cpu_count(logical=False) or sys.maxsize)
     return max(1, int(requested) if requested.isdecimal() else cores)
+
+
+def spare_threads() -> int:
+    """Return how many threads may finish frames beside other work. With two cores, that would only cost memory."""
+    return min(max(0, thread_count() - 2), _MAX_SPARE_THREADS)
+
+
+@contextmanager
+def worker_pool(threads: int) -> Iterator[ThreadPoolExecutor]:
+    """Provide a thread pool that drops its waiting work at the end of the block, so that cancelling is quick."""
+    pool = ThreadPoolExecutor(max(1, threads))
+    try:
+        yield pool
+    finally:
+        pool.shutdown(cancel_futures=True)
 
 
 @contextmanager

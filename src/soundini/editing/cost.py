@@ -19,6 +19,7 @@ from soundini.config.recipe import Recipe
 from soundini.editing.edit import FileEdit
 from soundini.editing.overview import CODING_SECONDS
 from soundini.editing.passes import Pass
+from soundini.editing.request.mattes import parser_device
 from soundini.errors import ConfigError, Option
 from soundini.models.store import LAPTOP_PACKS
 from soundini.rendering.compositing.stream import Frame
@@ -38,6 +39,8 @@ _PARSING_SECONDS, _FINE_SECONDS = 0.06, 0.05
 """Time per frame for quick mattes, and the additional time for fine mattes."""
 _OBJECT_SECONDS, _FALLBACK_SECONDS = 0.1, 0.08
 """Time per frame to track one object: with SAM, and with the fallback tracker."""
+_SHARE_BESIDE_GPU = 0.3
+"""Share of these times that remains if SAM and DINOv2 run on a GPU: that of the flow and the crops."""
 _LOADING_SECONDS = 6.0
 """Time to load SAM."""
 _DRAWING_SECONDS, _COMPOSITING_SECONDS = 0.05, 0.22
@@ -81,7 +84,12 @@ def _matte_seconds(edit: FileEdit) -> float:
         surveys &= not any(pass_.mask.follows_objects for pass_ in edit.request.per_sound)
         tracking = SURVEY_SECONDS if surveys else FOLLOWING_SECONDS * edit.followed
     is_fine = edit.request.recipe.mattes == "fine"
-    return slowness() * (tracking + is_fine * _FINE_SECONDS) / thread_count()
+    return slowness() * _cpu_share(edit) * (tracking + is_fine * _FINE_SECONDS) / thread_count()
+
+
+def _cpu_share(edit: FileEdit) -> float:
+    """Return the share of the time of tracking and fine mattes that the CPU has to spend."""
+    return 1.0 if parser_device(edit.request) == "cpu" else _SHARE_BESIDE_GPU
 
 
 def _timed_seconds(edit: FileEdit) -> float:
@@ -111,10 +119,11 @@ def quick_estimate_seconds(edit: FileEdit, *, is_rough: bool = False) -> float:
     megapixels = edit.info.width * edit.info.height / 1e6
     parsed = np.count_nonzero(np.any([pass_.needs_mattes for pass_ in edit.stems], 0))
     work = len(edit.frames) * CODING_SECONDS * megapixels
-    work += parsed * (_PARSING_SECONDS + _FINE_SECONDS * (edit.request.recipe.mattes == "fine"))
-    if unfollowed := edit.unfollowed:
-        work += _LOADING_SECONDS + _OBJECT_SECONDS * unfollowed
-    work += is_rough * (_LOADING_SECONDS + parsed * edit.followed * FOLLOWING_SECONDS)
+    networks = parsed * _FINE_SECONDS * (edit.request.recipe.mattes == "fine")
+    networks += _OBJECT_SECONDS * (unfollowed := edit.unfollowed)
+    networks += is_rough * parsed * edit.followed * FOLLOWING_SECONDS
+    work += parsed * _PARSING_SECONDS + _cpu_share(edit) * networks
+    work += _LOADING_SECONDS * (bool(unfollowed) + is_rough)
     for pass_ in edit.stems:
         if pass_.scene_sampler:
             work += pass_.scene_sampler.is_in_window.sum() * _COMPOSITING_SECONDS * megapixels
@@ -167,6 +176,7 @@ def _memory_need(pass_: Pass) -> Callable[[Recipe], float]:
         drawing = PAINTING_BYTES * height * width
 
     def with_frames(working: int, frames: int) -> float:
+        frames += pass_.sampler.frames_beside if pass_.sampler else 0
         buffered = _FRAME_BYTES * max(frames, READ_AHEAD * bool(drawing)) + 1.5 * _CODEC_FRAMES
         return max(working, drawing) + height * width * buffered
 

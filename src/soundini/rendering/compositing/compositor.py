@@ -8,7 +8,7 @@ so that no effect can cover a kept figure, and it does not flicker when the pars
 from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from functools import cached_property
+from functools import cached_property, partial
 from itertools import count
 
 import cv2
@@ -16,9 +16,10 @@ import numpy as np
 
 from soundini.base.pixels import blur, box_above, decontaminate, grey, scale, smoothstep
 from soundini.base.resize import fit_within
+from soundini.base.threads import spare_threads, worker_pool
 from soundini.config.recipe import Recipe
 from soundini.rendering.compositing.film import in_tones, keeps_tones
-from soundini.rendering.compositing.stream import Frame, Stream
+from soundini.rendering.compositing.stream import Frame, Stream, in_order
 from soundini.rendering.cues.sheet import Cues
 from soundini.scene.footage import Seen
 from soundini.scene.stage import MIN_VISIBLE_OPACITY, Stage
@@ -141,16 +142,11 @@ def composited(
                 item = _unfaded(replace(item, hidden=None))
             yield item
 
-    rows = count()
-    for item in edit(unfaded()):
-        if not isinstance(item, Frame):
-            yield item
-            continue
-        frame, row = replace(waiting.popleft(), mask=item.mask), next(rows)
+    def finish(item: Frame, original: Frame, row: int) -> Frame:
+        frame = replace(original, mask=item.mask)
         stage = replace(frame.seen.stage, roll=0.0, room=1.0)  # whole frames are not levelled
         if item.edited is item.source or stage.shown < MIN_VISIBLE_OPACITY:
-            yield frame
-            continue
+            return frame
         filmed = stage.inside(item.seen.picture) if is_filmed else None
         below = Staged(frame.source, stage.inside(frame.source), stage.inside(item.source))
         layer = EditLayer(below, stage.inside(item.edited), cover=stage.inside(item.mask))
@@ -158,7 +154,16 @@ def composited(
         edited = Compositor(stage, cues[[row]], recipe, filmed, front).composite(layer)
         if frame.overlay is not None:
             edited = frame.overlay.lay_over(edited, frame.source)
-        yield replace(frame, edited=edited).hiding_more(item.hidden, front)
+        return replace(frame, edited=edited).hiding_more(item.hidden, front)
+
+    rows, threads = count(), spare_threads()
+    with worker_pool(threads) as pool:
+        begin = partial(pool.submit, finish) if threads else finish
+        items = (
+            begin(item, waiting.popleft(), next(rows)) if isinstance(item, Frame) else item
+            for item in edit(unfaded())
+        )
+        yield from in_order(items, threads)
 
 
 def _unfaded(frame: Frame) -> Frame:

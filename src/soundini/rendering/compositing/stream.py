@@ -10,6 +10,7 @@ from collections.abc import Callable, Generator, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 from functools import reduce
+from itertools import chain
 
 import numpy as np
 
@@ -120,6 +121,23 @@ def take(stream: Stream, count: int) -> Generator[EditEvent, None, list[Frame]]:
         else:
             yield item
     return frames
+
+
+def in_order(items: Iterator[Future[Frame] | Frame | EditEvent], max_waiting: int) -> Stream:
+    """Yield events at once, and frames in their order as other threads finish them. Wait only if too many are unfinished."""
+    waiting: deque[Future[Frame] | Frame] = deque()
+
+    def is_ready(frame: Future[Frame] | Frame) -> bool:
+        return isinstance(frame, Frame) or frame.done()
+
+    for item in chain(items, [None]):
+        if isinstance(item, Future | Frame):
+            waiting.append(item)
+        elif item is not None:
+            yield item
+        while waiting and (item is None or len(waiting) > max_waiting or is_ready(waiting[0])):
+            first = waiting.popleft()
+            yield first if isinstance(first, Frame) else first.result()
 
 
 def edit_in_threads(

@@ -4,12 +4,14 @@ A sampler makes a *plan*, whose *entries* each say what to sample for one window
 inputs of the denoising loop, and composites its result into the frames. A *row* is the index of a frame within the edited part.
 """
 
+import math
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
+from concurrent.futures import Executor, Future
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
-from itertools import accumulate, chain, zip_longest
+from itertools import accumulate, chain, islice, zip_longest
 from typing import Any, Self
 
 import numpy as np
@@ -18,12 +20,13 @@ from torch import Tensor
 
 from soundini.base.boxes import Box, round_side
 from soundini.base.memory import return_memory
+from soundini.base.threads import spare_threads, worker_pool
 from soundini.config.recipe import Recipe
 from soundini.events import EditEvent, FitStepDone, StepDone
 from soundini.method.step import SamplingState, SamplingStep
 from soundini.method.terms import UserTerm, WindowInputs
 from soundini.models.packs.pack import ModelPack
-from soundini.rendering.compositing.stream import Frame, Stream, take
+from soundini.rendering.compositing.stream import Frame, Stream, in_order, take
 from soundini.rendering.cues.sheet import Cues
 from soundini.sampling.methods.dispatch import applied, method_of
 from soundini.sampling.methods.method import FitStep, check_steps
@@ -78,7 +81,10 @@ class Renderer[S: Sampler](ABC):
 
     @abstractmethod
     def composite(self, finished: FinishedWindow) -> tuple[Iterable[Frame], object]:
-        """Return the edited frames, which may be rendered lazily, and the state that the next entry inherits."""
+        """Return the edited frames, and the state that the next entry inherits.
+
+        The frames may be rendered lazily, in another thread, while the next entry is prepared and sampled.
+        """
 
     def preview(self, x_hat: Tensor) -> tuple[int, np.ndarray]:
         """Composite a step's unfinished images into one frame. Return its number in the video, and the frame."""
@@ -222,43 +228,59 @@ class Sampler(ABC):
         images = method_of(self.recipe).images
         return sum(self.steps_of(each) * images(each.pictures) for each in self.plan)
 
+    @property
+    def frames_beside(self) -> int:
+        """How many frames may be composited while the next window is sampled.
+
+        Torch aborts if two threads use Apple's GPU, and preparing a layer changes what the frames before it still read.
+        """
+        is_possible = spare_threads() and self.pack.device.type != "mps"
+        is_possible = is_possible and not any(each.is_layer for each in self.plan)
+        return max(len(each.window) for each in self.plan) if is_possible else 0
+
     def run(self, stream: Stream, progress: Progress, first_window: int = 0) -> Stream:
-        """Edit the frames, one entry of the plan after the other.
+        """Edit the frames, one entry of the plan after the other. Events come from the caller's thread, which also samples.
 
         Args:
             first_window: number of the first entry in the job's store and in the events.
         """
-        runner = _LoopRunner(self, progress, first_window)
-        overlap: list[Frame] = []  # frames that the next entry needs too
+        runner, beside = _LoopRunner(self, progress, first_window), self.frames_beside
+        with worker_pool(1) as pool:  # a compositor needs its frames in order
+            yield from in_order(self._edit(stream, runner, pool if beside else None), beside)
+
+    def _edit(
+        self, stream: Stream, runner: _LoopRunner, pool: Executor | None
+    ) -> Iterator[Future[Frame] | Frame | EditEvent]:
+        overlap: list[Frame] = []  # unedited frames that the next entry needs too
         inherited = outgoing = None
-        edited_until, pixels, was_yielded = 0, 0, False
+        edited_until = pixels = 0
         for index, (entry, following) in enumerate(zip_longest(self.plan, self.plan[1:])):
             window, ready = entry.window, iter(overlap)
+            stop = following.window.start if following else window.stop
             if entry.predecessor is None:
                 inherited, outgoing = None, inherited
-            if entry.kind != "copy":
+            if entry.kind == "copy":
+                for row in range(window.start, stop):
+                    frames = yield from take(chain(ready, stream), 1)
+                    yield from frames if row >= edited_until else ()
+                overlap = [*ready]
+            else:
                 buffered = HeldFrames()
                 for _ in range(max(len(window), len(overlap))):
                     buffered.append(*(yield from take(chain(ready, stream), 1)))
+                overlap = [buffered[i] for i in range(stop - window.start, len(buffered))]
                 shared = max(0, edited_until - window.start)
                 task = WindowTask(entry, buffered, shared, inherited, outgoing, runner.load(index))
                 renderer = self.renderer(task)
                 finished = yield from runner.finish(index, renderer)
                 rendered, inherited = renderer.composite(finished)
-                ready = buffered.releasing(iter(rendered))
-                edited_until = edited_until if entry.is_draft else window.stop
+                new = islice(buffered.releasing(iter(rendered)), shared, len(window))
                 del task, renderer, rendered  # they hold full-size frames
-            stop = following.window.start if following else window.stop
-            for _ in range(window.start, stop):
-                (frame,) = yield from take(chain(ready, stream), 1)
-                pixels += frame.mask.size
-                if not was_yielded:
-                    yield frame
-                was_yielded = False
-            overlap = [*ready]
-            if following and following.is_layer and edited_until > stop and not was_yielded:
-                was_yielded = True
-                yield overlap[0]  # the shared frame need not wait for the next window's sampling
+                if not entry.is_draft:
+                    edited_until, rows = window.stop, range(shared, len(window))
+                    yield from (pool.submit(next, new) for _ in rows) if pool else new
+                del new, buffered
+            pixels += (stop - window.start) * math.prod(self.frame_size)
             if pixels > _PIXELS_BETWEEN_TRIMS:
                 return_memory()
                 pixels = 0

@@ -6,7 +6,6 @@ frame in the footage, and ``frame`` is its index in its shot.
 
 from collections import deque
 from collections.abc import Callable, Generator, Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from functools import partial
@@ -14,6 +13,7 @@ from threading import Lock
 
 import numpy as np
 
+from soundini.base.threads import worker_pool
 from soundini.scene.footage import Footage, FootageReader
 from soundini.scene.framing import Framing
 from soundini.scene.mattes import MatteSource
@@ -97,16 +97,13 @@ class PendingObject:
 def following_ahead(objects: Sequence[PendingObject], first: int) -> Iterator[None]:
     """Track some objects of one shot in a background thread, from frame ``first`` on, until the ``with`` block ends."""
     pending = [each for each in objects if not each.is_stored]
-    pool = ThreadPoolExecutor(1)
-    if pending:
-        _ = pending[0].network.sam  # two threads must not import transformers at once
-        for frame in range(first, pending[0].frames):
-            for each in pending:
-                pool.submit(each.reach, frame)
-    try:
+    with worker_pool(1) as pool:
+        if pending:
+            _ = pending[0].network.sam  # two threads must not import transformers at once
+            for frame in range(first, pending[0].frames):
+                for each in pending:
+                    pool.submit(each.reach, frame)
         yield
-    finally:
-        pool.shutdown(cancel_futures=True)
 
 
 def follow_later(

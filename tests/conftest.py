@@ -151,6 +151,14 @@ def wavs_are_probed_briefly(request):
 
 
 @pytest.fixture(scope="session", autouse=True)
+def no_spare_threads():
+    """With them, the order of steps and frames would depend on the machine. Their own tests switch them on."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("soundini.base.threads._MAX_SPARE_THREADS", 0)
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
 def homes(tmp_path_factory):
     """A folder apart, because pytest lists all of its own whenever it adds one.
 

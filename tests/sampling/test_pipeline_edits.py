@@ -862,13 +862,17 @@ def test_the_first_step_does_not_wait_for_the_last_matte(on_lawn, prepare, parse
     assert 0 < max(parsed) < 24
 
 
+def give_spare_threads(monkeypatch):
+    monkeypatch.setattr(threads, "thread_count", lambda: 5)
+    monkeypatch.setattr(threads, "_MAX_SPARE_THREADS", 3)
+
+
 @pytest.mark.parametrize("said", ["0s:sea,1.5s:birdsong", extra("0s:sea,1s:fire")])
 def test_spare_threads_do_not_change_the_frames(prepare, monkeypatch, said):
-    changes = []
-    for count in (2, 5):
-        monkeypatch.setattr(threads, "thread_count", lambda count=count: count)
-        changes.append(change_of(prepare([np.roll(STILL, i, 1) for i in range(20)], said)))
-    assert np.array_equal(*changes)
+    frames = [np.roll(STILL, i, 1) for i in range(20)]
+    alone = change_of(prepare(frames, said))
+    give_spare_threads(monkeypatch)
+    np.testing.assert_array_equal(change_of(prepare(frames, said)), alone)
 
 
 def test_a_window_is_composited_while_the_next_is_sampled_until_it_is_cancelled(
@@ -880,7 +884,7 @@ def test_a_window_is_composited_while_the_next_is_sampled_until_it_is_cancelled(
         assert may_go_on.wait(60)
         return begin(*arguments)
 
-    monkeypatch.setattr(threads, "thread_count", lambda: 5)
+    give_spare_threads(monkeypatch)
     monkeypatch.setattr(regions._SurfaceCompositor, "begin", held_up)
     before = {*threading.enumerate()}
     with prepare([STILL] * 20) as edit, closing(edit.run(sources(edit))) as events:

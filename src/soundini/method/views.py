@@ -13,6 +13,7 @@ from torch import Tensor
 
 from soundini.method.context import GuidanceContext
 from soundini.method.encoder import EmbedsImages
+from soundini.method.filters import sampled_at
 from soundini.method.transfer import send
 
 _GRID_SIDE = 12
@@ -109,7 +110,7 @@ def affine_views(
         align_corners=False,
     )
     views = [
-        F.grid_sample(
+        sampled_at(
             pooled, grid.expand(count, -1, -1, -1), padding_mode="border", align_corners=False
         )
         for grid in grids
@@ -161,12 +162,15 @@ def local_views(
         [count * config.views, images.shape[1], size, size],
         align_corners=False,
     )
-    views = F.grid_sample(
+    views = sampled_at(
         images, grids.view(count, -1, size, 2), padding_mode="reflection", align_corners=False
     )
     # Blur only the gradient. An image encoder's gradient has a pixel-level pattern, which would be imprinted on the frame.
     views = views.unflatten(2, (config.views, size)).permute(2, 0, 1, 3, 4).flatten(0, 1)
-    smooth = F.avg_pool2d(F.pad(views, (0, 1, 0, 1), mode="replicate"), 2, 1)
+    # Padding both sides at once would make a GPU sum the corner's gradient in any order.
+    smooth = F.avg_pool2d(
+        F.pad(F.pad(views, (0, 1, 0, 0), "replicate"), (0, 0, 0, 1), "replicate"), 2, 1
+    )
     return (smooth + (views - smooth).detach()).unflatten(0, (config.views, count))
 
 

@@ -1,10 +1,9 @@
 """Warp frames along optical flow, resize a flow, and find occlusions."""
 
 import torch
-import torch.nn.functional as F
 from torch import Tensor
 
-from soundini.method.filters import resized
+from soundini.method.filters import resized, sampled_at
 
 
 def warp(x: Tensor, flow: Tensor, mode: str = "bilinear") -> Tensor:
@@ -29,7 +28,7 @@ def warp(x: Tensor, flow: Tensor, mode: str = "bilinear") -> Tensor:
         (2 * xs / max(width - 1, 1) - 1, 2 * ys / max(height - 1, 1) - 1),
         dim=-1,
     )
-    sampled = F.grid_sample(x.to(dtype), grid, mode=mode, padding_mode="border", align_corners=True)
+    sampled = sampled_at(x.to(dtype), grid, mode, padding_mode="border", align_corners=True)
     return sampled.to(x.dtype)
 
 

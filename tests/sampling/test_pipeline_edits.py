@@ -1260,13 +1260,13 @@ def test_a_pause_between_chirps_does_not_make_a_meadow_blink(prepare, sound):
 def test_a_meadow_stays_on_its_ground_through_a_pan_and_a_seam_and_resumes(prepare, tmp_path):
     wide = make.texture(96, 160, 0)
     frames = [wide[:, 2 * i : 2 * i + 128] for i in range(9)]
-    meadow = partial(prepare, frames, "birdsong", {"box": "0,32,128,64"}, sampling__steps=9)
+    meadow = partial(prepare, frames, "birdsong", {"box": "0,32,128,64"}, sampling__steps=3)
     with meadow() as edit:
         assert [x.kind for x in edit.passes[0].sampler.plan] == ["swatch", "still", "still"]
         video, store = sources(edit), WindowFiles(tmp_path, "job", 0, print)
         whole = frames_in(edit.run(video))
     with meadow() as edit:
-        for stop in (4, 7, 10):
+        for stop in (4, 9, 13):
             with closing(edit.run(video, store)) as events:
                 next(x for x in events if isinstance(x, StepDone) and x.step == stop)
         np.testing.assert_array_equal(frames_in(edit.run(video, store)), whole)
@@ -1746,3 +1746,12 @@ def test_less_is_less_of_what_is_drawn_or_painted(on_lawn, sound, models, settin
         return np.abs(frames_in(events) - frames).mean()
 
     assert 0 < change(0.25) <= change(1) / 2
+
+
+@pytest.mark.parametrize("heard_as", ["birdsong", "steam"])
+def test_more_steps_in_the_recipe_are_more_steps_of_sampling(prepare, heard_as):
+    def count_steps(steps):
+        with prepare([STILL], heard_as, sampling__steps=steps) as edit:
+            return edit.passes[0].sampler.steps
+
+    assert count_steps(10) < count_steps(14) < count_steps(20)

@@ -33,8 +33,8 @@ class SamplingConfig(Section):
     method: Literal["ddpm", "ddim", "lcm"] = "ddpm"
     """The step: ``ddpm`` is the paper's, and ``lcm`` is for consistency models."""
     steps: int = Field(default=14, ge=1, le=1000)
-    """Network evaluations from the noise level ``start`` down to the clean frame. At 14 with a second stage, still
-    pictures such as meadows get more."""
+    """Network evaluations from the noise level ``start`` down to the clean frame. With a second stage, soft pictures
+    such as mist get twice as many, and still ones such as meadows four times."""
     start: Share = 0.76
     """Noise level at which sampling starts, as ``strength`` in diffusers: 1 is pure noise, and 0.3 keeps the picture's
     structure. For more of an edit, raise ``effect.amount`` instead."""

@@ -28,7 +28,7 @@ class PipelineConfig(Section):
     """The settings of the pipeline. The defaults are those of the paper's networks."""
 
     num_inference_steps: int = Field(default=_PAPER.sampling.steps, ge=1, le=1000)
-    """Denoising steps of all stages together. At 14 with a second stage, still pictures such as meadows get more."""
+    """Denoising steps of all stages together. With a second stage, still and soft pictures get a multiple of them."""
     strength: float = Field(default=_PAPER.sampling.start, gt=0, le=1)
     """Noise level at which sampling starts, up to 1 for pure noise. With a prior of pixels, about cos(strength · π/2) of
     the frames' amplitude remains. With one of latents, it is the share of its timesteps, as in diffusers."""

@@ -11,7 +11,6 @@ from dataclasses import dataclass
 import numpy as np
 
 from soundini.base.boxes import round_side
-from soundini.config.presets import PIPELINE, load_preset
 from soundini.method.prior import Prior
 from soundini.method.schedule import NoiseSchedule, respace
 from soundini.models.packs.pack import ModelPack
@@ -32,7 +31,6 @@ _GUIDED_UNTIL = 0.32
 _MIN_GUIDED_ABAR = 5e-4
 """Below this ᾱ only DDPM is guided. The other kinds of step divide the guidance by √ᾱ."""
 _CLIP_PATCH_PIXELS = 32
-_PRESET_STEPS = load_preset(PIPELINE).sampling.steps
 
 # The unit of these costs is the time in which one pixel passes CLIP in float32.
 BFLOAT16_COST = 0.3
@@ -151,10 +149,9 @@ def plan_refinements(
 
 
 def with_steps_for(tuning: Tuning, config: PipelineConfig) -> PipelineConfig:
-    """Scale the number of steps by the tuning's factor, unless it was changed from the preset's."""
-    if config.second_stage and config.num_inference_steps == _PRESET_STEPS:
-        return config.replace(num_inference_steps=tuning.step_factor * _PRESET_STEPS)
-    return config
+    """Scale the number of steps by the tuning's factor, if there is a second stage."""
+    factor = tuning.step_factor if config.second_stage else 1
+    return config.model_copy(update={"num_inference_steps": factor * config.num_inference_steps})
 
 
 def gradient_share(stages: list[PipelineStage]) -> float:

@@ -54,7 +54,7 @@ class Tuning:
         start_desaturation: the same for the start image. The prior takes a flat turquoise for a view under water.
         emphasis: how far the target moves away from what the embeddings of all photographs have in common.
         stages: custom stages that replace the usual two.
-        step_factor: factor on the number of steps, unless the user has set it.
+        step_factor: factor on the number of steps.
         size_factor: factor on the sides of the last stage.
         stride_factor: factor on the time between keyframes, in edits of files.
     """

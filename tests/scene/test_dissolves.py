@@ -1,4 +1,4 @@
-"""A dissolve divides two shots, and their edits dissolve with them."""
+"""A dissolve or a wipe divides two shots, and their edits dissolve with them."""
 
 import cv2
 import numpy as np
@@ -10,6 +10,7 @@ from soundini import SoundEditor
 from soundini.scene.footage import FrameInfo, _clear_frames
 
 SIZE = 108, 192
+Y, X = np.mgrid[-1 : 1 : SIZE[0] * 1j, -1 : 1 : SIZE[1] * 1j]
 
 
 def scene(seed):
@@ -49,6 +50,74 @@ def test_the_next_shot_begins_in_the_middle(count, speed):
 def test_other_gradual_changes_are_no_dissolves(changed):
     (shot,) = path_of(film(changed(scene(1), share) for share in ramp(12))).shots
     assert not shot.dissolved.any()
+
+
+def wiped(first, second, order, share, softness=0.01):
+    """Show the second picture where ``order`` is lowest."""
+    order = (order - order.min()) / np.ptp(order)
+    weight = ((share * (1 + softness) - order) / softness).clip(0, 1)[..., None]
+    return (1 - weight) * first + weight * second
+
+
+@pytest.mark.parametrize(
+    ("order", "count", "softness", "speed"),
+    [
+        pytest.param(X, 12, 0.01, 1, id="rightwards"),
+        pytest.param(-X, 30, 0.01, 0, id="slowly leftwards"),
+        pytest.param(-Y, 6, 0.01, 2, id="quickly upwards"),
+        pytest.param(Y, 16, 0.3, 0, id="softly downwards"),
+        pytest.param(X - 0.6 * Y, 12, 0.1, 1, id="slanted"),
+        pytest.param(abs(X), 12, 0.01, 0, id="barn doors"),
+        pytest.param(-np.hypot(16 * X, 9 * Y), 12, 0.1, 0, id="closing iris"),
+        pytest.param(np.arctan2(X, Y), 12, 0.01, 0, id="clock"),
+    ],
+)
+def test_the_next_shot_begins_in_the_middle_of_a_wipe(order, count, softness, speed):
+    shares, first, second = ramp(count), scene(1), scene(2)
+    frames = (
+        wiped(np.roll(first, speed * n, 1), second, order, x, softness)
+        for n, x in enumerate(shares)
+    )
+    shots = path_of(film(frames)).shots
+    assert [shot.first for shot in shots] == pytest.approx([0, 10 + count // 2], abs=1)
+    assert np.concatenate([shot.dissolved for shot in shots])[abs(shares - 0.5) < 0.25].all()
+    assert all(abs(shares[shot.first + n] - 0.5) > 0.4 for shot in shots for n in shot.copies)
+
+
+def test_a_wipe_is_found_between_bars():
+    frames = film(wiped(scene(1), scene(2), X, share)[:, ::3] for share in ramp(12))
+    upright = (np.pad(frame, ((0, 0), (64, 64), (0, 0))) for frame in frames)
+    assert path_of(upright).cuts == pytest.approx((16,), abs=1)
+
+
+def covered(picture, thing, share):
+    """Push a thing over a picture from the left."""
+    return wiped(picture, np.roll(thing, round(share * SIZE[1]), 1), X, share)
+
+
+@pytest.mark.parametrize(
+    "changed",
+    [
+        lambda a, b, share: np.hstack([a, b])[:, round(share * SIZE[1]) :][:, : SIZE[1]],
+        covered,
+        lambda a, b, share: covered(a, cv2.GaussianBlur(b, (0, 0), 10) / 2, share),
+        lambda a, b, share: covered(a, b[:, :1].repeat(SIZE[1], 1), share),
+        lambda a, b, share: wiped(a, a / 3, X, share),
+        lambda a, b, share: wiped(a, np.vstack([a[:72], b[72:]]), X, share),
+    ],
+    ids=["pan past a corner", "lorry", "blurred coat", "striped train", "shadow", "banner"],
+)
+def test_other_edges_that_cross_the_frame_are_no_wipes(changed):
+    first, second = scene(1), scene(2) / 2
+    (shot,) = path_of(film(changed(first, second, share) for share in ramp(16))).shots
+    assert not shot.dissolved.any()
+
+
+def test_a_cut_is_no_wipe():
+    frames = (np.roll(scene(1 + n // 16), n, 1) for n in range(32))
+    shots = path_of(film(frames)).shots
+    assert [shot.first for shot in shots] == [0, 16]
+    assert not any(shot.dissolved.any() for shot in shots)
 
 
 def test_figures_are_looked_for_in_the_nearest_frames_that_are_not_mixed():

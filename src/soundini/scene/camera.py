@@ -2,6 +2,7 @@
 
 The *likeness* of two frames is the fraction of their texture that can be tracked. A *break* is a frame with a low likeness to
 the previous frame. A break is a cut unless it is part of a fast movement, or the earlier scene returns, as after a flash.
+A wipe divides two shots too, and is then treated as a dissolve.
 """
 
 from collections import deque
@@ -20,6 +21,7 @@ from soundini.scene.dissolves import dissolved_shares, find_dissolves
 from soundini.scene.matching import RELIABLE_LIKENESS, BackgroundTracker, Match, Motion, SmallFrame
 from soundini.scene.postproduction import find_overlays
 from soundini.scene.shot import ShotFootage, analyse_shots
+from soundini.scene.wipes import find_wipes
 
 VIEW_STEP = 8
 """Interval in frames between the small JPEG copies that are kept of each shot."""
@@ -163,6 +165,9 @@ class CameraPath:
             steps = _with_blanks(self._steps, overlays.max((1, 2)))
             # A cut under an overlay is found only now, so a very short shot after it may have no copy.
             dissolves = find_dissolves(light)
+            for wipe in find_wipes(light, self._before.aspect):  # a soft one may be both
+                if all(wipe.stop < x.start or x.stop < wipe.start for x in dissolves):
+                    dissolves.append(wipe)
             sudden = (n for n in _cuts(steps) if not any(x.start <= n <= x.stop for x in dissolves))
             spans = pairwise([*sorted([*sudden, *(x[len(x) // 2] for x in dissolves)]), len(steps)])
             cuts = [cut for cut, stop in spans if any(n in self._copies for n in range(cut, stop))]

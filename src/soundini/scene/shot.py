@@ -65,7 +65,7 @@ class ShotFootage:
         matches: the motion from each frame to the next, so one fewer than there are frames.
         fades: the opacity of the scene in each frame, and the grey level that it fades to: ``[T, 2]``.
         is_hidden: whether a flash, a dissolve or something else hides the scene in each frame.
-        dissolved: the mixing weight of the later shot in each frame of a dissolve, and 0 in all others.
+        dissolved: the mixing weight of the later shot in each frame of a dissolve or a wipe, and 0 in all others.
         marks: a checksum of each frame, which does not depend on the size at which the video is read.
         copies: small JPEG copies of some frames that show the scene, by frame number.
         is_level: whether the stage undoes the camera's roll.

@@ -113,6 +113,11 @@ def test_other_edges_that_cross_the_frame_are_no_wipes(changed):
     assert not shot.dissolved.any()
 
 
+def test_a_scene_that_returns_from_behind_a_steady_edge_is_one_shot():
+    shares = np.r_[ramp(6)[:-8], ramp(6)[-9::-1]]
+    assert path_of(film(wiped(scene(1), scene(2), X, share) for share in shares)).cuts == ()
+
+
 def test_a_cut_is_no_wipe():
     frames = (np.roll(scene(1 + n // 16), n, 1) for n in range(32))
     shots = path_of(film(frames)).shots

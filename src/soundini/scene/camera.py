@@ -9,7 +9,7 @@ from collections import deque
 from collections.abc import Sequence
 from copy import copy
 from dataclasses import dataclass
-from itertools import pairwise
+from itertools import pairwise, product
 
 import cv2
 import numpy as np
@@ -20,7 +20,7 @@ from soundini.base.threads import one_thread
 from soundini.scene.dissolves import dissolved_shares, find_dissolves
 from soundini.scene.matching import RELIABLE_LIKENESS, BackgroundTracker, Match, Motion, SmallFrame
 from soundini.scene.postproduction import find_overlays
-from soundini.scene.shot import ShotFootage, analyse_shots
+from soundini.scene.shot import ShotFootage, analyse_shots, decode_copy
 from soundini.scene.wipes import find_wipes
 
 VIEW_STEP = 8
@@ -50,6 +50,8 @@ _MAX_HIDDEN_FRAMES = 12
 """A scene that returns after more frames than this is a new shot. Blank frames are not counted."""
 _MIN_SHOT_FRAMES = 6
 """This many frames without a break form a shot of their own, even if the previous scene then returns."""
+_MAX_WIPED_LIKENESS = 0.08
+"""Maximum likeness across a wipe. It is low, since one scene changes in so many frames, but leaves room for a logo."""
 
 _COVERED_SHARE = 0.5
 """The background is treated as occluded when its visible fraction falls below this multiple of its recent peak."""
@@ -165,8 +167,9 @@ class CameraPath:
             steps = _with_blanks(self._steps, overlays.max((1, 2)))
             # A cut under an overlay is found only now, so a very short shot after it may have no copy.
             dissolves = find_dissolves(light)
-            for wipe in find_wipes(light, self._before.aspect):  # a soft one may be both
-                if all(wipe.stop < x.start or x.stop < wipe.start for x in dissolves):
+            for wipe in find_wipes(light, self._before.aspect):
+                is_new = all(wipe.stop < x.start or x.stop < wipe.start for x in dissolves)
+                if is_new and self._changes_scene(wipe, self._before.aspect):
                     dissolves.append(wipe)
             sudden = (n for n in _cuts(steps) if not any(x.start <= n <= x.stop for x in dissolves))
             spans = pairwise([*sorted([*sudden, *(x[len(x) // 2] for x in dissolves)]), len(steps)])
@@ -187,6 +190,19 @@ class CameraPath:
     def cuts(self) -> tuple[int, ...]:
         """The frames at which another shot begins."""
         return tuple(shot.first for shot in self.shots[1:])
+
+    def _changes_scene(self, wipe: range, aspect: float) -> bool:
+        """Return whether the copies before and after a wipe show different scenes. If not, it was a shadow or a passer-by."""
+
+        def views(numbers: range) -> list[SmallFrame]:
+            copies = (self._copies[n] for n in numbers if n in self._copies)
+            return [SmallFrame(decode_copy(each), aspect) for each in copies]
+
+        reach = max(len(wipe), 2 * VIEW_STEP)
+        before = views(range(wipe.start - reach, wipe.start))
+        pairs = product(before, views(range(wipe.stop, wipe.stop + reach)))
+        likeness = (BackgroundTracker().match(*pair).likeness for pair in pairs)
+        return max(likeness, default=1) < _MAX_WIPED_LIKENESS
 
     def _step_to(self, small: SmallFrame) -> _Step:
         before, match = self._before, Match(Motion(), 0.0)

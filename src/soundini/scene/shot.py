@@ -138,7 +138,7 @@ class ShotFootage:
         return Stage(self.edges, pixel_aspect, roll, self._shrink_factor, shown, veil)
 
     def copy(self, frame: int) -> np.ndarray:
-        return _decode(self.copies[frame])
+        return decode_copy(self.copies[frame])
 
     def sample_images(self, max_count: int) -> dict[int, np.ndarray]:
         """Return up to ``max_count`` evenly spread copies without their bars, by frame number."""
@@ -254,7 +254,7 @@ def analyse_shots(
         kept = [n for n in kept if not (is_hidden[n] or dissolved[n] or overlays[n].any())] or kept
         contrasts = {n: float(thumbnails[n].std()) for n in kept}
         bright = [n for n in kept if contrasts[n] >= CLEAR_OPACITY * max(contrasts.values())]
-        samples = [_decode(copies[n]) for n in spread_evenly(bright, _MAX_SAMPLES)]
+        samples = [decode_copy(copies[n]) for n in spread_evenly(bright, _MAX_SAMPLES)]
         edges = find_image_edges(samples)
         # In a dark shot, the edge of a bar cannot be seen.
         if edges == WHOLE and shots and all(has_bars(each, shots[-1].edges) for each in samples):
@@ -351,5 +351,5 @@ def _checksums(light: np.ndarray) -> np.ndarray:
     return (above * (256 // _HASH_STEP_LEVELS) + below).astype(int)
 
 
-def _decode(jpeg: np.ndarray) -> np.ndarray:
+def decode_copy(jpeg: np.ndarray) -> np.ndarray:
     return np.asarray(cv2.imdecode(jpeg, cv2.IMREAD_COLOR_RGB))

@@ -25,10 +25,16 @@ _MIN_CHANGE = 0.3
 """Minimum median change of a pixel, relative to the contrast. A banner that is wiped in leaves most pixels alone."""
 _MAX_JUMP = 0.7
 """Maximum fraction of the whole change that one frame makes. A cut makes all of it."""
-_STRONG_DETAIL = 0.4
-"""Detail counts fully above about this multiple of the contrast, so that the faint shading of a blurred coat counts little."""
-_MIN_STEADINESS = 0.11
-"""Minimum amount by which the detail agrees better on each side of the edge than across it, from 0 to 1."""
+_FULL_DETAIL_LEVELS = 5.0
+"""Detail is clipped softly at this amplitude, so that a few strong edges do not decide a correlation."""
+_FAINT_ENERGY = 0.05
+"""Energy that is added to the clipped detail, so that flat areas correlate with nothing."""
+_EDGE_SHIFTS = ((0, 3), (0, -3), (2, 0), (-2, 0), (0, 2), (0, -2))
+"""Rows and columns by which the detail of a passing thing moves while its edge crosses a band."""
+_SWEPT_CORRELATION = 0.1
+"""Correlation between two whole frames that the edge itself takes away."""
+_MIN_STEADINESS = 0.3
+"""Minimum amount by which the detail correlates better in place than when it is shifted, or across the edge."""
 
 
 def find_wipes(thumbnails: np.ndarray, aspect: float) -> list[range]:
@@ -94,19 +100,25 @@ def _sweeps(images: np.ndarray, maps: np.ndarray) -> Iterator[tuple[float, int, 
 def _is_wipe(images: np.ndarray, starts: np.ndarray, lag: int) -> bool:
     """Judge a sweep, in which each pixel changes during the ``lag`` frames after its frame in ``starts``."""
     step = max(1, round(np.ptp(starts) / (_BANDS - 1)))
-    numbers = np.arange(starts.min() - step, starts.max() + lag + step + 1)
+    numbers = np.arange(starts.min() - 2 * step, starts.max() + lag + 2 * step + 1)
     frames = images.take(numbers, 0, mode="clip").astype(np.float32)
-    moments = np.add.outer([-step, 0, lag, lag + step], starts - numbers[0])
+    moments = np.add.outer([-2 * step, -step, lag + step, lag + 2 * step], starts - numbers[0])
     _, before, after, _ = np.take_along_axis(frames, moments, 0)
-    change, contrast = np.abs(after - before), max(before.std(), after.std()) + _CALM_LEVELS
+    change, contrast = np.abs(after - before), max(before.std(), after.std())
     jump = np.abs(np.diff(frames, axis=0)).mean((1, 2)).max()
+    if np.median(change) <= _MIN_CHANGE * contrast or jump > _MAX_JUMP * change.mean():
+        return False
     # The mixed derivative ignores stripes, which seem to stand still when they move along their length.
-    detail = np.tanh([cv2.Sobel(x, -1, 1, 1) / (_STRONG_DETAIL * contrast) for x in frames])
-    around = np.take_along_axis(detail, moments, 0)
-    ahead, across, behind = (around[:-1] * around[1:]).mean((1, 2))
-    shared = max(0, across, (detail[step] * detail[-1 - step]).mean())
-    return bool(
-        np.median(change) > _MIN_CHANGE * contrast
-        and jump < _MAX_JUMP * change.mean()
-        and min(ahead, behind) - shared > _MIN_STEADINESS
-    )
+    detail = np.tanh([cv2.Sobel(x, -1, 1, 1) / _FULL_DETAIL_LEVELS for x in frames])
+    around, during = np.take_along_axis(detail, moments, 0), detail[step:-step]
+    ahead, across, behind = _correlations(around[:-1], around[1:])
+    # A jerk of the camera is calm before and after too, but not in between.
+    throughout = _correlations(during[:-step], during[step:]).min() + _SWEPT_CORRELATION
+    moved = (_correlations(around[::2], np.roll(around[1::2], x, (1, 2))) for x in _EDGE_SHIFTS)
+    steadiness = min(ahead, behind, throughout) - max(across, *map(max, moved))
+    return bool(steadiness > _MIN_STEADINESS)
+
+
+def _correlations(first: np.ndarray, second: np.ndarray) -> np.ndarray:
+    energy = (np.square(first) + np.square(second)).mean((1, 2)) / 2
+    return (first * second).mean((1, 2)) / (energy + _FAINT_ENERGY)

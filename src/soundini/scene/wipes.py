@@ -23,8 +23,6 @@ _MIN_TRAVEL = 0.7
 """Minimum time in which the edge crosses the inner bands, in lags. In a dissolve, all bands change together."""
 _MIN_CHANGE = 0.3
 """Minimum median change of a pixel, relative to the contrast. A banner that is wiped in leaves most pixels alone."""
-_MAX_JUMP = 0.7
-"""Maximum fraction of the whole change that one frame makes. A cut makes all of it."""
 _FULL_DETAIL_LEVELS = 5.0
 """Detail is clipped softly at this amplitude, so that a few strong edges do not decide a correlation."""
 _FAINT_ENERGY = 0.05
@@ -104,15 +102,13 @@ def _is_wipe(images: np.ndarray, starts: np.ndarray, lag: int) -> bool:
     frames = images.take(numbers, 0, mode="clip").astype(np.float32)
     moments = np.add.outer([-2 * step, -step, lag + step, lag + 2 * step], starts - numbers[0])
     _, before, after, _ = np.take_along_axis(frames, moments, 0)
-    change, contrast = np.abs(after - before), max(before.std(), after.std())
-    jump = np.abs(np.diff(frames, axis=0)).mean((1, 2)).max()
-    if np.median(change) <= _MIN_CHANGE * contrast or jump > _MAX_JUMP * change.mean():
+    if np.median(np.abs(after - before)) <= _MIN_CHANGE * max(before.std(), after.std()):
         return False
     # The mixed derivative ignores stripes, which seem to stand still when they move along their length.
     detail = np.tanh([cv2.Sobel(x, -1, 1, 1) / _FULL_DETAIL_LEVELS for x in frames])
     around, during = np.take_along_axis(detail, moments, 0), detail[step:-step]
     ahead, across, behind = _correlations(around[:-1], around[1:])
-    # A jerk of the camera is calm before and after too, but not in between.
+    # A cut or a jerk of the camera is calm before and after too, but not in between.
     throughout = _correlations(during[:-step], during[step:]).min() + _SWEPT_CORRELATION
     moved = (_correlations(around[::2], np.roll(around[1::2], x, (1, 2))) for x in _EDGE_SHIFTS)
     steadiness = min(ahead, behind, throughout) - max(across, *map(max, moved))

@@ -16,7 +16,7 @@ from soundini.editing.files import prepare_edit, run_edit
 from soundini.editing.jobs.job import Job, jobs_folder
 from soundini.editing.jobs.record import read_record
 from soundini.editing.models import ModelCache
-from soundini.errors import ConfigError
+from soundini.errors import ConfigError, ModelError
 from soundini.events import FrameDone, StepDone
 
 pytestmark = pytest.mark.long
@@ -133,7 +133,33 @@ def test_what_is_done_is_skipped_until_something_of_it_changes(
     assert states(do(made)) == ["done"] * 2
     assert states(do(made)) == ["skipped"] * 2
     harm_weights()
-    assert states(do(made)) == ["done"] * 2
+    assert states(do(made)) == ["skipped"] * 2
+
+
+@pytest.mark.parametrize("change", ["weights", "weights and settings", "gone", "parser", "clip"])
+def test_other_weights_redo_a_finished_row_only_when_asked(batch, do, models, monkeypatch, change):
+    short = {**VIDEO, "end": 1, "set": ["sampling.steps=1", "region.size=32", "mattes=fine"]}
+    made = batch(**short)
+    do(made)
+    path = outputs(made)[0].with_suffix(".recipe.json")
+    record = json.loads(path.read_text())
+
+    def gone(*_):
+        raise ModelError("the weights are deleted")
+
+    if change == "gone":
+        monkeypatch.setattr("soundini.editing.batch.check.weight_hashes", gone)
+    elif change == "parser":
+        record["request"]["recipe"]["mattes"] = "fine"
+    elif change == "clip":
+        record["request"]["models"] = "paper-cpu"
+    else:
+        record["models"]["sha256"] = {"unet/model.safetensors": "0" * 64}
+        record["request"]["recipe"]["sampling"]["steps"] += "settings" in change
+    path.write_text(json.dumps(record))
+    assert states(do(made)) == ["skipped"]
+    (row,) = LocalBatch(made, models).check(again=True)
+    assert (row.finished is None) == (change != "parser")
 
 
 def test_masks_in_a_folder_are_inputs(batch, do, folder):

@@ -47,14 +47,8 @@ def random_state():
 def own_network(monkeypatch):
     """Unset proxies and other network settings of the environment."""
     skip_pauses(monkeypatch)
-    for name in (
-        "HTTP_PROXY",
-        "HTTPS_PROXY",
-        "ALL_PROXY",
-        "HF_ENDPOINT",
-        "HF_HUB_OFFLINE",
-        "HF_TOKEN",
-    ):
+    monkeypatch.setattr("huggingface_hub.constants.HF_HUB_OFFLINE", False)
+    for name in ("HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY", "HF_ENDPOINT", "HF_TOKEN"):
         monkeypatch.delenv(name, raising=False)
         monkeypatch.delenv(name.lower(), raising=False)
 

@@ -65,7 +65,7 @@ def test_a_full_disk_is_told(server, entry, data, monkeypatch):
     entry(source_of(data, server.put("/a", data)))
     plan = plan_fetch([NAME])
 
-    def full(*_):
+    def full(*_, **_options):
         raise OSError(28, "No space left on device")
 
     monkeypatch.setattr("pathlib.Path.open", full)
@@ -101,3 +101,10 @@ def test_a_sound_encoder_that_is_there_is_enough():
     weights.write_bytes(b"")
     sound = plan_fetch(["paper-256"]).needs[2]
     assert (sound.entry.name, sound.state) == ("resnet18_audio", "ready")
+
+
+def test_weights_are_as_readable_as_other_files(server, entry, data, tmp_path):
+    entry(source_of(data, server.put("/a", data)))
+    fetch()
+    (tmp_path / "other").touch()
+    assert store.converted_file(NAME).stat().st_mode == (tmp_path / "other").stat().st_mode

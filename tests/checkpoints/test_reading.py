@@ -178,3 +178,13 @@ def test_files_that_are_no_weights(tmp_path):
     torch.save({"a": 1, "b": torch.ones(1)}, tmp_path / "mixed.pt")
     with pytest.raises(ModelError, match="not a state dict"):
         read_checkpoint(tmp_path / "mixed.pt")
+
+
+def test_a_denied_permission_is_not_called_damage(tmp_path, monkeypatch):
+    from soundini.models.sam import Sam
+
+    (path := tmp_path / "a.safetensors").touch()
+    monkeypatch.setattr(os, "access", lambda file, _: file != path)  # root may read any file
+    for read in (read_checkpoint, lambda file: Sam.load(file, "cpu")):
+        with pytest.raises(ModelError, match="this user may not read it"):
+            read(path)

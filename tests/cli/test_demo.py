@@ -29,7 +29,7 @@ def test_demo_on_media_of_ones_own(run, tmp_path):
 
 
 def test_demo_without_a_network_ends_well_after_the_drawing(run, tmp_path, monkeypatch):
-    monkeypatch.setenv("HF_HUB_OFFLINE", "1")
+    monkeypatch.setattr("huggingface_hub.constants.HF_HUB_OFFLINE", True)
     own = ("--video", make.write_video(tmp_path / "own.mp4", 3), "--models", "debug")
     code, out, err = run("demo", *own, "--sampled", "-o", tmp_path / "demo")
     assert code == 0

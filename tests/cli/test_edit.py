@@ -159,7 +159,9 @@ def test_recipe_is_understood_from_anywhere_and_names_an_input_that_has_changed(
     make.write_sound(moved / "tone.wav", make.tone(0.5, 200))
     code, told, _ = run("edit", "--recipe", "moved/out/out.recipe.json", "-o", "again.mp4")
     assert code == 0
-    assert "warning     tone.wav is another file than the recipe was made with" in told
+    assert told.startswith("warning     tone.wav is another file than the recipe was made with")
+    for command in (("edit", "--dry-run", "-o", "x.mp4"), ("preview", "-o", "x.png")):
+        assert "another file" in run(*command, "--recipe", "moved/out/out.recipe.json")[1]
 
 
 def test_plain_recipe_file_needs_the_rest_of_the_command(asked, tmp_path):

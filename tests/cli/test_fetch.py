@@ -52,9 +52,10 @@ def dead():
 @pytest.fixture
 def mirror(published, dead, monkeypatch):
     """A server; the registry names a dead address before it for each file, and has no other for Swin."""
-    for name in ("HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY", "HF_ENDPOINT", "HF_HUB_OFFLINE"):
+    for name in ("HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY", "HF_ENDPOINT"):
         monkeypatch.delenv(name, raising=False)
         monkeypatch.delenv(name.lower(), raising=False)
+    monkeypatch.setattr("huggingface_hub.constants.HF_HUB_OFFLINE", False)
     skip_pauses(monkeypatch)
     with running() as server:
 

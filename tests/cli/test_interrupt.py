@@ -18,7 +18,7 @@ def test_ctrl_c_leaves_nothing(out, tmp_path):
     process = start("edit", still, "--effect", "rain", "--end", "60s", "-o", out)
     before = set()
     # The partial file lasts, unlike the one that probes whether the folder is writable.
-    while not before & (now := set(out.parent.iterdir())):
+    while not before & (now := set(out.parent.glob("*.part.mp4"))):
         assert process.poll() is None, process.communicate()[1]
         before = now
         time.sleep(0.05)

@@ -124,7 +124,7 @@ def test_clean_asks_and_deletes_what_does_not_run(draw, run, interrupted, out, h
 def test_running_job_is_left_alone_and_its_lock_dies_with_it(run, out, home, tmp_path):
     still = make.write_image(tmp_path / "yard.png", make.texture(64, 96))
     process = start("edit", still, "--effect", "rain", "--end", "60s", "-o", out)
-    while not list(out.parent.iterdir()):  # the partial file
+    while not (list(home.glob("jobs/*/job.json")) and list(out.parent.glob("*.part.mp4"))):
         assert process.poll() is None, process.communicate()[1]
         time.sleep(0.05)
     (folder,) = (home / "jobs").iterdir()
@@ -134,13 +134,12 @@ def test_running_job_is_left_alone_and_its_lock_dies_with_it(run, out, home, tmp
     assert code == 0
     assert f"{folder.name} is running; it stays" in told
     assert (folder / "job.json").exists()
-    (partial,) = out.parent.iterdir()
     process.send_signal(signal.SIGKILL)
     process.communicate(timeout=60)
     assert re.search(rf"{folder.name} +interrupted", run("jobs")[1])
     assert run("jobs", "clean", "--yes")[0] == 0
     assert not folder.exists()
-    assert not partial.exists()
+    assert not list(out.parent.iterdir())
 
 
 @pytest.mark.parametrize("limit", [6000, 12_000])

@@ -87,7 +87,7 @@ def test_a_batch_says_which_ran_and_redoes_quick_ones_only_when_asked(request, c
     Path("rows.yaml").write_text(
         "{video: in.mp4, end: 2, effect: rain, rows: [{mattes: fine, name: a}, {region: ground}]}"
     )
-    assert "mattes      quick; for truer floors" in run()
+    assert "mattes      quick\nwarning     the mattes are quick" in run()
     assert "0 done, 2 done before" in run()
     request.getfixturevalue("parsed")
     assert "1 done, 1 done before" in run()
@@ -101,6 +101,19 @@ def test_edit_file_warns_its_caller_that_they_are_missing():
     with pytest.warns(UserWarning, match="the mattes are quick") as caught:
         edit_file("in.mp4", output="out.mp4", effect="rain", recipe=recipe, end=2)
     assert caught[0].filename == __file__
+
+
+@pytest.mark.parametrize("options", [{"effect": "sea"}, {"effect": "rain", "region": "ground"}])
+def test_python_is_warned_where_they_would_have_been_chosen(options):
+    with pytest.warns(UserWarning, match="the mattes are quick"):
+        edit_file("in.mp4", output="out.mp4", end=2, **options)
+    with pytest.warns(UserWarning, match="the mattes are quick"):
+        SoundEditor.from_pretrained()(np.stack([make.field()] * 2), None, **options)
+
+
+def test_ground_without_sam_is_warned_of(parsed):
+    with pytest.warns(UserWarning, match="SAM is not downloaded"):
+        edit_file("in.mp4", output="out.mp4", effect="sea", end=2)
 
 
 def test_a_second_edit_parses_nothing(parsed):

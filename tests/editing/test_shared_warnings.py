@@ -6,6 +6,7 @@ import pytest
 import media_factory as make
 from soundini import SoundEditor, edit_file, load_preset
 from soundini.editing.arguments import EditWarning
+from soundini.editing.request.edit import preset_for
 from soundini.media.synthetic.sounds import crackle
 from soundini.models.store import OBJECTS, converted_file
 from soundini.scene.objects import following
@@ -41,3 +42,18 @@ def test_a_missing_transformers_is_told_where_figures_would_be_followed(told, mo
     monkeypatch.setattr(following, "can_run_network", lambda: False)
     for warnings in told(effect__figures="followed"):
         assert "SAM needs transformers" in warnings[0]
+
+
+def test_a_missing_sam_is_told_where_figures_would_be_followed(told):
+    for warnings in told(effect__figures="followed"):
+        assert "SAM is not downloaded" in warnings[0]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("models", "text"), [("debug", None), ("materials", "gold")])
+def test_sampled_and_painted_edits_warn_of_seizures(clip, hiss, models, text):
+    recipe = preset_for(models, "fast").replace(effect__limit_flashes=False)
+    editor = SoundEditor.from_pretrained(models)
+    with pytest.warns(EditWarning) as caught:
+        next(editor.stream(clip[:2], hiss, mask=np.ones((48, 64)), recipe=recipe, text=text))
+    assert any("seizures" in str(each.message) for each in caught)

@@ -1,11 +1,13 @@
 """What the canvas takes care of for every effect, and the contract that checks the rest."""
 
+import inspect
 from dataclasses import replace
 from itertools import count
 
 import numpy as np
 import pytest
 
+from soundini import kit
 from soundini.kit import Canvas, Factor, Moment, Particles, Settings, effect
 from soundini.kit.testing import check_effect, sample_scene
 
@@ -115,3 +117,11 @@ def test_the_air_stretches_fields_of_any_size():
     gain, alpha, light = (scene.enlarged(each)[..., None] for each in fields)
     expected = scene.picture * gain * (1 - alpha) + alpha * light
     assert np.allclose(canvas.picture, expected, atol=1e-5)
+
+
+@pytest.mark.parametrize("name", kit.__all__)
+def test_every_signature_of_the_kit_can_be_inspected(name):
+    found = getattr(kit, name)
+    members = [*vars(found).values()] if inspect.isclass(found) else [found]
+    for function in filter(inspect.isfunction, members):
+        inspect.signature(function)

@@ -50,6 +50,12 @@ def test_talk_around_a_clear_sound_is_no_reason_for_a_warning(monkeypatch):
     assert "speech or silence (100%)" in str(doubt)
 
 
+def test_classes_with_identical_rows_are_no_rivals(monkeypatch):
+    track = heard(monkeypatch, ({"Chainsaw": 0.32, "Sawing": 0.3, "Frog": 0.13, "Speech": 0.25}, 3))
+    assert track.summary["Chainsaw"] == pytest.approx(0.62)
+    assert list(sound_doubts(track)) == []
+
+
 def test_an_unclear_sound_names_its_runners_up_and_is_not_sampled(monkeypatch):
     track = heard(monkeypatch, (MUDDLE, 3))
     (passage,) = passages(track)

@@ -214,6 +214,8 @@ class _Hub(BaseHTTPRequestHandler):
         is_api = words[0] == "api"
         owner, model, route, *rest = [*words[2 * is_api :], ""] if len(words) > 2 else ["", "", ""]
         name = f"{owner}/{model}"
+        if route in self.server.silent:
+            return self.rfile.read(1)  # until the client hangs up
         revisions = self.server.models.get(name)
         if revisions is None or revisions == "gated":
             code = "GatedRepo" if revisions else "RepoNotFound"
@@ -283,12 +285,12 @@ def serving_hub(monkeypatch, cache_folder: Path):
     """Point the Hub's client at a server on this machine, and at an empty cache.
 
     Put ``{revision: folder}`` or ``"gated"`` into its ``models``. ``sent`` lists the files that were downloaded, and
-    those in ``refused`` cannot be.
+    those in ``refused`` cannot be. The routes in ``silent`` never answer.
     """
     from huggingface_hub import constants, hf_api
 
     with ThreadingHTTPServer(("127.0.0.1", 0), _Hub) as server:
-        server.models, server.sent, server.refused = {}, [], set()
+        server.models, server.sent, server.refused, server.silent = {}, [], set(), set()
         address = f"http://127.0.0.1:{server.server_port}"
         template = address + "/{repo_id}/resolve/{revision}/{filename}"
         monkeypatch.setattr(constants, "ENDPOINT", address)

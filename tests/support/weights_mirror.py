@@ -17,16 +17,20 @@ class Served:
         cuts: number of bytes after which each of the next responses is cut off.
         refusals: status of each of the next responses.
         sized: whether responses state the size.
+        ranges: whether a request for the rest of the file is honoured.
+        pause: an event for which a response waits after half of its bytes.
     """
 
     data: bytes
     cuts: list[int] = field(default_factory=list)
     refusals: list[int] = field(default_factory=list)
     sized: bool = True
+    ranges: bool = False
+    pause: threading.Event | None = None
 
 
 class BadServer(ThreadingHTTPServer):
-    """Serves files by path. ``asked`` lists the path of every download, and ``logins`` its ``Authorization``."""
+    """Serves files by path. ``asked`` lists the path of every download, ``logins`` its token, and ``starts`` its first byte."""
 
     daemon_threads = True
 
@@ -35,6 +39,7 @@ class BadServer(ThreadingHTTPServer):
         self.files: dict[str, Served] = {}
         self.asked: list[str] = []
         self.logins: list[str | None] = []
+        self.starts: list[int] = []
 
     def put(self, path, data, **how):
         """Serve a file, and return its address."""
@@ -51,9 +56,9 @@ class BadServer(ThreadingHTTPServer):
 class _Handler(BaseHTTPRequestHandler):
     def do_HEAD(self):
         data = self.server.files[self.path].data
-        self._begin(
-            200, len(data), {"ETag": hashlib.sha256(data).hexdigest(), "X-Repo-Commit": "0" * 40}
-        )
+        digest = hashlib.sha256(data).hexdigest()
+        xet = {"X-Xet-Hash": digest, "X-Xet-Refresh-Route": self.server.url("/xet")}
+        self._begin(200, len(data), {"ETag": digest, "X-Repo-Commit": "0" * 40, **xet})
 
     def do_GET(self):
         self.server.asked.append(self.path)
@@ -62,8 +67,17 @@ class _Handler(BaseHTTPRequestHandler):
         if file is None or file.refusals:
             self._begin(file.refusals.pop(0) if file else 404, 0, {})
             return
-        self._begin(200, len(file.data) if file.sized else None, {})
-        self.wfile.write(file.data[: file.cuts.pop(0)] if file.cuts else file.data)
+        start = int(self.headers.get("Range", "0").strip("bytes=-")) * file.ranges
+        self.server.starts.append(start)
+        rest = file.data[start:]
+        size = len(file.data)
+        part = {"Content-Range": f"bytes {start}-{size - 1}/{size}"} if start else {}
+        self._begin(206 if start else 200, len(rest) if file.sized else None, part)
+        rest = rest[: file.cuts.pop(0)] if file.cuts else rest
+        self.wfile.write(rest[: len(rest) // 2])
+        if file.pause:
+            file.pause.wait()
+        self.wfile.write(rest[len(rest) // 2 :])
 
     def _begin(self, status, length, headers):
         self.send_response(status)

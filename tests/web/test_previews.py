@@ -5,6 +5,7 @@ import media_factory as make
 from soundini.base.generators import finish
 from soundini.editing.files import prepare_edit
 from soundini.editing.models import ModelCache
+from soundini.editing.request.mattes import NO_FINE_MATTES
 from soundini.web import jobs
 from soundini.web.job_runner import preparing_excerpt
 from thinning import extra
@@ -49,7 +50,7 @@ def test_a_preview_where_nothing_is_heard_says_so(service, form_for, tmp_path, s
     assert wait(service, ME, service.submit(ME, loop)).state == "done"
     whole = form.model_copy(update={"scope": "all", "effect": "rain"})
     done = wait(service, ME, service.submit(ME, whole))
-    warnings = [str(each) for each in done.summary.warnings]
+    warnings = [str(each) for each in done.summary.warnings if each != NO_FINE_MATTES]
     assert warnings[:1] == ([] if late else [WARNING])
 
 

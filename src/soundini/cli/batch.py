@@ -12,12 +12,13 @@ from typing import TYPE_CHECKING, Annotated
 from tyro.conf import FlagCreatePairsOff, Positional, arg
 
 from soundini.cli.fetching import offer_method
-from soundini.cli.messages import format_count, print_line, shown
+from soundini.cli.messages import format_count, print_line, print_warning, shown
 from soundini.cli.options import Force, option
-from soundini.cli.ways import is_slow, print_mattes, print_wait, print_way
+from soundini.cli.ways import is_slow, print_wait, print_way
 from soundini.config.parsing import parse_bytes
 from soundini.editing.batch.cluster.connection import WorkerNeeds, connected
 from soundini.editing.batch.memo import OUTPUT_FIELDS, memoize
+from soundini.editing.request.mattes import NO_FINE_MATTES
 from soundini.errors import ConfigError, SoundiniError, first_few, shell_command
 from soundini.models.store import SMALL_PACK
 
@@ -155,12 +156,17 @@ class Batch:
         return 1 if count["failed"] else 0
 
     def _as_shell_command(self) -> str:
-        words = ["soundini", "batch", str(self.file)]
+        words = ["soundini", "batch", _as_word(self.file)]
         for field in fields(self)[1:]:
             if (value := getattr(self, field.name)) != field.default:
                 flag = f"--{field.name.replace('_', '-')}"
-                words += [flag] if value is True else [flag, str(value)]
+                words += [flag] if value is True else [flag, _as_word(value)]
         return shell_command(*words)
+
+
+def _as_word(value: object) -> str:
+    """Spell an argument so that a path is not read as an option."""
+    return f"./{value}" if isinstance(value, Path) and str(value).startswith("-") else str(value)
 
 
 def _print_early_wait(rows: Sequence[Row], *, may_offer: bool) -> bool:
@@ -192,8 +198,10 @@ def _print_plan(rows: Sequence[Row], *, with_wait: bool, is_dry_run: bool) -> No
     print_way(*(row.edit for row in to_do), fallback=to_do[0].fallback if to_do else None)
     if with_wait and (guesses := [row.forecast.seconds for row in to_do if is_slow(row.edit)]):
         print_wait(guesses)
-    for row in {row.forecast.mattes: row for row in to_do}.values():
-        print_mattes(row.edit_with_mattes)
+    for mattes in dict.fromkeys(row.forecast.mattes for row in to_do):
+        print_line("mattes", mattes)
+    if not is_dry_run and any(NO_FINE_MATTES in row.forecast.warnings for row in to_do):
+        print_warning(NO_FINE_MATTES)
     for row in rows:
         label = f"row {row.number}/{len(rows)}"
         if is_dry_run:

@@ -1,6 +1,5 @@
 """The commands ``edit``, ``resume`` and ``preview``. ``job.py``, ``dry_run.py`` and ``preview.py`` do their work."""
 
-import os
 import tempfile
 from dataclasses import dataclass
 from pathlib import Path
@@ -12,11 +11,12 @@ from soundini.base.files import file_hash
 from soundini.base.memory import paused_gc
 from soundini.base.settings_files import read_json
 from soundini.cli.files import check_picture, strip, write_png
-from soundini.cli.messages import print_line, print_warning
+from soundini.cli.messages import print_line
 from soundini.cli.options import EditOptions, Force, Output, option
 from soundini.editing.request.edit import EditRequest
+from soundini.editing.request.own_files import claiming
 from soundini.editing.request.paths import sidecar_path
-from soundini.editing.request.record import MATTES, Record
+from soundini.editing.request.record import Record
 from soundini.errors import ConfigError
 
 
@@ -73,18 +73,13 @@ class Edit(EditOptions):
 
 def _compare_with_record(record: Record, request: EditRequest, output: Path) -> None:
     """Print whether an edit with ``--recipe`` reproduced the recorded output, and if not, the possible reasons."""
-    for name, digest in record.inputs.items():
-        if os.path.isfile(name) and file_hash(Path(name)) != digest:  # noqa: PTH113 -- never raises
-            print_warning(f"{Path(name).name} is another file than the recipe was made with")
-    old, new = record.versions, read_json(sidecar_path(output))["versions"]
-    if MATTES in old and MATTES in new and old[MATTES] != new[MATTES]:
-        print_warning(f"the recipe had other mattes: {old[MATTES]}, and now {new[MATTES]}")
     recorded = record.request.model_copy(update={"output": request.output, "layer": request.layer})
     if request != recorded or request.has_film != record.request.has_film:
         return  # the options changed the edit, so its output may differ
     if file_hash(output) == record.output.get("sha256"):
         print_line("record", "the same bytes as recorded")
         return
+    old, new = record.versions, read_json(sidecar_path(output))["versions"]
     updates = ", ".join(f"{k} {old[k]} -> {v}" for k, v in new.items() if old.get(k, v) != v)
     print_line("record", "not the bytes that were recorded" + (f" ({updates})" if updates else ""))
 
@@ -132,9 +127,10 @@ class Preview(EditOptions):
             output = check_picture(self.output, request.inputs, force=self.force)
             from soundini.cli.preview import edit_few_frames
 
-            previews = edit_few_frames(self.announce(request), self.frames, exact=self.exact)
-        sources, edited, numbers = zip(*previews, strict=True)
-        write_png(output, strip([sources, edited]))
+            with claiming([output], request.inputs):
+                previews = edit_few_frames(self.announce(request), self.frames, exact=self.exact)
+                sources, edited, numbers = zip(*previews, strict=True)
+                write_png(output, strip([sources, edited]))
         names = ", ".join(map(str, numbers))
         print(f"{output}: frame {names} of {request.video}, the source above the edit")
         return 0

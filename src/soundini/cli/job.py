@@ -21,7 +21,7 @@ from soundini.cli.progress import (
     preparation_status,
 )
 from soundini.cli.sounds import print_passages, print_sounds
-from soundini.cli.ways import is_slow, print_mattes, print_wait, print_way
+from soundini.cli.ways import is_slow, print_wait, print_way
 from soundini.editing.cost import quick_estimate_seconds
 from soundini.editing.edit import FileEdit
 from soundini.editing.files import preparing_edit, run_edit
@@ -30,6 +30,7 @@ from soundini.editing.jobs.job import Job, find_job
 from soundini.editing.masks.requested import rough_masks_suffice
 from soundini.editing.overview import Overview
 from soundini.editing.request.edit import EditRequest
+from soundini.editing.request.outputs import claiming_outputs
 from soundini.editing.request.own_files import refuse_foreign_files
 from soundini.editing.request.part import check_layer_folder
 from soundini.editing.request.paths import sidecar_path
@@ -93,24 +94,25 @@ def do_edit(
     curves = _check_curves(curve, request, force=force) if curve else []
     if not force:
         refuse_foreign_files(request.written, request.inputs)
-    loaded: list[LoadedSound] = []
-    request = announce(request, loaded)
-    _limit_heap(request)
-    request, printed_warnings, heard = confirm_guesses(request)
-    heard = Reading(sounds=loaded) if loaded else heard
-    if not force:
-        check_layer_folder(request, open_source)
-    if is_slow(request):
-        print_wait([Overview.guess_seconds(request, heard.sounds if heard else ())])
-    with closing(prepare(request, _print_rough_plan(request, heard), heard=heard)) as edit:
-        times = [float(time) for time in edit.times[:-1]]
-        for path, sound_pass in zip(curves, edit.passes, strict=False):
-            sound_times = sound_pass.track.aligned.moments.tolist()
-            write_curve(path, times, sound_pass.cues.strength.tolist(), sound_times)
-        if keeps_job and (job := _create_job(edit, folder)):
-            with job:
-                return _run_job(job, edit, preview, printed_warnings)
-        return _show_edit(edit, run_edit(edit), preview, printed_warnings)
+    with claiming_outputs(request):
+        loaded: list[LoadedSound] = []
+        request = announce(request, loaded)
+        _limit_heap(request)
+        request, printed_warnings, heard = confirm_guesses(request)
+        heard = Reading(sounds=loaded) if loaded else heard
+        if not force:
+            check_layer_folder(request, open_source)
+        if is_slow(request):
+            print_wait([Overview.guess_seconds(request, heard.sounds if heard else ())])
+        with closing(prepare(request, _print_rough_plan(request, heard), heard=heard)) as edit:
+            times = [float(time) for time in edit.times[:-1]]
+            for path, sound_pass in zip(curves, edit.passes, strict=False):
+                sound_times = sound_pass.track.aligned.moments.tolist()
+                write_curve(path, times, sound_pass.cues.strength.tolist(), sound_times)
+            if keeps_job and (job := _create_job(edit, folder)):
+                with job:
+                    return _run_job(job, edit, preview, printed_warnings)
+            return _show_edit(edit, run_edit(edit), preview, printed_warnings)
 
 
 def resume(
@@ -133,7 +135,7 @@ def resume(
         _limit_heap(request)
         with preparation_status() as show:
             edit = finish(job.preparing(output, moved_to=moved_to), show)
-        with closing(edit):
+        with closing(edit), claiming_outputs(edit.request):
             if not force:
                 check_layer_folder(edit.request, open_source)
             _run_job(job, edit, preview, ())
@@ -208,7 +210,7 @@ def _show_edit(
     printed_warnings: Sequence[Message],
 ) -> FileDone:
     """Print the plan, run the edit with a progress bar, and print the summary."""
-    print_mattes(edit.request, covers_ground=edit.covers_ground)
+    print_line("mattes", edit.request.recipe.mattes)
     print_sounds(edit, printed_warnings)
     printed_warnings = edit.warnings
     # The samples may be cached from an earlier edit. Print a time only once a first step shows that they are not.

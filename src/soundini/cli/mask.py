@@ -10,7 +10,7 @@ from tyro.conf import arg
 
 from soundini.base.generators import finish
 from soundini.cli.files import check_picture, spread_indices, strip, write_png
-from soundini.cli.messages import print_warning
+from soundini.cli.messages import print_line, print_warning
 from soundini.cli.options import (
     ClipOptions,
     Force,
@@ -19,10 +19,10 @@ from soundini.cli.options import (
     Output,
     flag_assignments,
 )
-from soundini.cli.ways import print_mattes
 from soundini.config.presets import load_preset, override
 from soundini.editing.request.edit import EditRequest, MaskRequest
 from soundini.editing.request.mattes import with_mattes
+from soundini.editing.request.own_files import claiming
 from soundini.errors import ConfigError, Message
 
 if TYPE_CHECKING:
@@ -67,7 +67,7 @@ def _making_masks(
 
     request = with_mattes(request, notes)
     if request.mask.region:
-        print_mattes(request)
+        print_line("mattes", request.recipe.mattes)
     with closing(MaskSpool()) as spool:
         with preparation_status() as show, open_footage(request.video) as video:
             clip, masks = finish(making_masks(request, video, notes), show)
@@ -98,7 +98,10 @@ class MaskPreview(_MaskCommand):
 
         request = self.request(self.output, "overlay.png")
         output = check_picture(request.output, request.inputs, force=self.force)
-        with _making_masks(request, []) as (info, reader, masks):
+        with (
+            claiming([output], request.inputs),
+            _making_masks(request, []) as (info, reader, masks),
+        ):
             indices = spread_indices(len(masks), self.frames)
             drawn = [
                 overlay(next(reader.pictures(None, range(n, n + 1))), masks[n]) for n in indices
@@ -135,7 +138,8 @@ class MaskExport(_MaskCommand):
                 part = part_frames(video, request.start, request.end)
                 check_no_images_lost(request.output, video, part, are_masks=True)
         notes: list[Message] = []
-        with _making_masks(request, notes) as (info, reader, spool):
+        claim = claiming([request.output], request.inputs)
+        with claim, _making_masks(request, notes) as (info, reader, spool):
             masks, footage = iter(spool), reader.read(None)
             notes += write_masks(request.output, info, masks, footage.frames[0], footage.times)
         print(f"{request.output}: the masks of frames {footage.frames[0]} to {footage.frames[-1]}")

@@ -7,6 +7,7 @@ import dataclasses
 import json
 import os
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from importlib.util import find_spec
 from pathlib import Path
@@ -14,6 +15,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 from tyro.conf import Fixed, FlagCreatePairsOff, Positional, Suppress, UseAppendAction, arg
 
+from soundini.base.files import file_hash
 from soundini.base.memory import paused_gc
 from soundini.base.settings_files import read_text
 from soundini.cli.fetching import offer_clip, offer_method, offer_models
@@ -29,7 +31,13 @@ from soundini.config.section import Section, setting_names, walk_settings
 from soundini.config.short_names import EDIT_OPTIONS, MASK_OPTIONS
 from soundini.editing.request.edit import AddedSound, EditRequest, MaskRequest, recipe_of_next_sound
 from soundini.editing.request.plugins import require_plugins
-from soundini.editing.request.record import Record, dropped_from, read_request
+from soundini.editing.request.record import (
+    MATTES,
+    Record,
+    dropped_from,
+    follower_versions,
+    read_request,
+)
 from soundini.editing.request.starting import SUBJECTS, for_other_way, starting_fields, with_options
 from soundini.editing.request.unread import refuse_unused_settings
 from soundini.errors import ConfigError, message_of
@@ -334,10 +342,22 @@ class EditOptions:
         *,
         width: int = LABEL_WIDTH,
     ) -> EditRequest:
-        """Call :meth:`decide`, and print the result."""
+        """Warn of what has changed since ``--recipe`` was made, call :meth:`decide`, and print the result."""
+        if record := self.read_record():
+            _warn_of_changes(record)
         request = self.decide(request, loaded)
         print_way(request, width=width, fallback=self._start.here().fallback)
         return request
+
+
+def _warn_of_changes(record: Record) -> None:
+    """Warn of inputs and mattes that differ from those of a recorded edit."""
+    for name, digest in record.inputs.items():
+        with suppress(OSError):  # the edit reports an input that it cannot read
+            if os.path.isfile(name) and file_hash(Path(name)) != digest:  # noqa: PTH113 -- never raises
+                print_warning(f"{Path(name).name} is another file than the recipe was made with")
+    if (old := record.versions.get(MATTES)) and old != (new := follower_versions()[MATTES]):
+        print_warning(f"the recipe had other mattes: {old}, and now {new}")
 
 
 def _pin_marks(stored: EditRequest, clip: ClipOptions) -> dict[str, Any]:

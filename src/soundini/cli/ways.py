@@ -1,4 +1,4 @@
-"""Print how an edit will be made: its ways, its mattes and its rough time. Single edits and batches share these lines.
+"""Print how an edit will be made: its ways and its rough time. Single edits and batches share these lines.
 
 A *way* is one of the three modes of editing: the paper's method, a material or a drawn effect.
 """
@@ -8,7 +8,6 @@ from collections.abc import Sequence
 from soundini.cli.messages import LABEL_WIDTH, format_span, print_line, shown
 from soundini.config.recipe import Recipe
 from soundini.editing.request.edit import OWN_METHODS, EditRequest, way_of
-from soundini.editing.request.mattes import has_large_parser, needs_fine
 from soundini.errors import Message, Option
 from soundini.models.ready import READY_PACK
 
@@ -47,14 +46,6 @@ def _describe_way(recipe: Recipe, models: str) -> str:
         case "material":
             return "a material, sampled (a fire, an explosion or a storm is drawn)"
     return "the paper's method" if recipe.method in OWN_METHODS else f"the baseline {recipe.method}"
-
-
-def print_mattes(request: EditRequest, *, covers_ground: bool = False) -> None:
-    """Print which mattes are used, and how to get fine ones if the edit would benefit from them."""
-    line = request.recipe.mattes
-    if needs_fine(request, covers_ground=covers_ground) and not has_large_parser():
-        line += "; for truer floors and figures, run: soundini weights fetch recommended"
-    print_line("mattes", line)
 
 
 def is_slow(request: EditRequest) -> bool:

@@ -32,6 +32,7 @@ from soundini.editing.request.edit import (
     preset_for,
     recipe_of_next_sound,
 )
+from soundini.editing.request.outputs import claiming_outputs
 from soundini.editing.request.part import check_layer_folder
 from soundini.editing.request.paths import sidecar_path
 from soundini.editing.request.starting import starting_fields
@@ -527,15 +528,20 @@ def edit_file(
         end=_moment_as_text(end),
         also=tuple(_added_sound(recipe_of_next_sound(first.recipe), **more) for more in also),
     )
-    check_layer_folder(request, open_source)
-    loaded: list[LoadedSound] = []
-    request = choose_ways(request, may_switch_models=begin.may_switch_models, loaded=loaded)
-    if begin.fallback:
-        warnings.warn(str(begin.fallback), EditWarning, stacklevel=CALLER_STACKLEVEL)
-    pack = load_with_objects(request, None if is_named else prior, encoder) if has_objects else None
-    for event in run_edit(prepare_edit(request, pack, tuple(terms), Reading(sounds=loaded))):
-        for note in event.warnings if isinstance(event, FileDone) else ():
-            warnings.warn(str(note), EditWarning, stacklevel=CALLER_STACKLEVEL)
+    with claiming_outputs(request):
+        check_layer_folder(request, open_source)
+        loaded: list[LoadedSound] = []
+        request = choose_ways(request, may_switch_models=begin.may_switch_models, loaded=loaded)
+        if begin.fallback:
+            warnings.warn(str(begin.fallback), EditWarning, stacklevel=CALLER_STACKLEVEL)
+        pack = (
+            load_with_objects(request, None if is_named else prior, encoder)
+            if has_objects
+            else None
+        )
+        for event in run_edit(prepare_edit(request, pack, tuple(terms), Reading(sounds=loaded))):
+            for note in event.warnings if isinstance(event, FileDone) else ():
+                warnings.warn(str(note), EditWarning, stacklevel=CALLER_STACKLEVEL)
     return sidecar_path(request.output)
 
 

@@ -3,16 +3,18 @@
 The *record* is the ``.recipe.json`` beside the output, from which the edit can be repeated.
 """
 
+import re
 import time
 from collections import deque
-from collections.abc import Generator, Iterator, Sequence
+from collections.abc import Generator, Iterable, Iterator, Sequence
 from contextlib import ExitStack, closing
 from dataclasses import asdict, replace
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import numpy as np
 
-from soundini.base.files import file_hash
+from soundini.base.files import delete_own, file_hash
 from soundini.base.generators import finish
 from soundini.editing.cost import fit_to_memory
 from soundini.editing.edit import FileEdit
@@ -136,9 +138,13 @@ def run_edit(
             elif isinstance(event, EditDone):
                 end = event
             yield event
-    assert end is not None
-    seconds = edit.reading_seconds + time.perf_counter() - began
-    record = _record(edit, end, seconds).write(token)
+        assert end is not None
+        # Without its record, a new file would count as another program's, and the next try would be refused.
+        new = [path for path in request.written if not path.exists()]
+        with on_failure(lambda: _take_back(new)):
+            stack.close()
+            seconds = edit.reading_seconds + time.perf_counter() - began
+            record = _record(edit, end, seconds).write(token)
     warnings = (
         *early_warnings,
         *end.warnings,
@@ -149,10 +155,20 @@ def run_edit(
     yield FileDone(request.output, record, seconds, warnings, request.layer)
 
 
+def _take_back(files: Iterable[Path]) -> None:
+    for path in filter(Path.is_file, files):
+        delete_own(path, re.escape(path.name))
+
+
 def _moved_in_layer(edit: FileEdit) -> Iterator[Message]:
     """Warn about each effect that displaces the footage itself, which a transparent layer cannot do."""
-    drawn = (each.cues.effects.values() for each in edit.passes if each.drawing is not None)
-    names = {effect.name for effects in drawn for effect in effects if effect.moves_picture}
+    names = {
+        effect.name
+        for each in edit.passes
+        if each.drawing is not None
+        for effect in each.cues.effects.values()
+        if effect.moves_with(each.drawing.settings[effect.name])
+    }
     for name in sorted(names) if edit.request.layer is not None else ():
         yield Message(
             "{file}: {name} moves the picture, which a transparent layer cannot do; the layer holds a copy of "

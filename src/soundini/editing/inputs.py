@@ -23,7 +23,7 @@ from soundini.editing.passes import Pass, plan_pass, track_of
 from soundini.editing.regions import RegionSource, has_world, shows_only_flames
 from soundini.editing.request.edit import SELF, EditRequest, MaskRequest, way_of
 from soundini.editing.request.encoder import with_encoder
-from soundini.editing.request.mattes import chosen_mattes, parser_device, with_mattes
+from soundini.editing.request.mattes import parser_device, with_mattes
 from soundini.editing.request.part import FootageKey, key_of
 from soundini.editing.request.paths import keyed_path
 from soundini.editing.request.unread import refuse_unused_settings
@@ -62,6 +62,9 @@ if TYPE_CHECKING:
     from soundini.method.terms import UserTerm
 
 _WITHOUT_SAM = Message(
+    "figures and the ground get rough outlines, because SAM is not downloaded; run: soundini weights fetch objects"
+)
+_WITHOUT_TRANSFORMERS = Message(
     "figures and the ground get rough outlines, because SAM needs transformers; "
     'in your clone of soundini, run: pip install ".[objects]"'
 )
@@ -186,12 +189,14 @@ def planning(
     network = load_network(request.recipe.compute.device)
     footage = yield from clip.reading()
     tracks = _hear(request, sounds, decided, footage, load)
-    covers_ground = _may_be_fine(request) and any(
+    covers_ground = request.recipe.mattes != "quick" and any(
         map(_covers_ground, request.per_sound, tracks, strict=True)
     )
     if request.recipe.samples_frames or request.recipe.joint.sound_encoder != "auto":
         request = with_encoder(request, load().sound_encoder)
-    request = with_mattes(request, notes, covers_ground=covers_ground)
+    of_mattes: list[Message] = []
+    request = with_mattes(request, of_mattes, covers_ground=covers_ground)
+    covers_ground = covers_ground and request.recipe.mattes == "fine"
 
     def pack() -> Pack:
         return load().with_sound_encoder(request.recipe.joint.sound_encoder)
@@ -200,7 +205,8 @@ def planning(
     if not is_whole:
         clip.reader.footage = footage.only_where(is_edited)
     if is_edited.any():
-        notes += [_WITHOUT_SAM] * (_follows_figures(request) and lacks_library())
+        if network is None and (covers_ground or _follows_figures(request)):
+            of_mattes.append(_WITHOUT_TRANSFORMERS if lacks_library() else _WITHOUT_SAM)
         yield from _preparing_mattes(request, clip, tracks, pack, covers_ground=covers_ground)
 
     passes: list[Pass] = []
@@ -231,6 +237,7 @@ def planning(
                 None if sound.driver else quiet_opening(track.aligned, is_own=single.sound == SELF)
             )
             notes += filter(None, (quiet, *timing_warnings(pass_)))
+    notes += of_mattes
     del network
     return request, passes
 
@@ -269,10 +276,6 @@ def _edited_frames(
             )
             is_edited |= find_edited(single, pack, track, driver)
     return is_edited
-
-
-def _may_be_fine(request: EditRequest) -> bool:
-    return chosen_mattes(request.recipe.mattes, True, []) == "fine"
 
 
 def _preparing_mattes(

@@ -77,6 +77,12 @@ def surprises(pass_: Pass, request: EditRequest, number: int) -> Iterator[Messag
             "the footage is monochrome, so the effect takes its tones; {option} keeps the effect's colours",
             {"option": Option("effect.tones", "own")},
         )
+    if not pass_.recipe.effect.limit_flashes:
+        yield Message(
+            "the effect may flash more than three times a second, which can cause seizures; "
+            "warn your viewers, or use {option}",
+            {"option": Option("effect.limit_flashes", "true")},
+        )
     track = pass_.track
     chosen = track.mean_chosen
     if _shows_no_effect(pass_):
@@ -100,12 +106,6 @@ def surprises(pass_: Pass, request: EditRequest, number: int) -> Iterator[Messag
         )
         yield Message(
             "{option} samples the text as a material", {"option": Option("models", LIGHT_PACK)}
-        )
-    if pass_.cues.effects and not pass_.recipe.effect.limit_flashes:
-        yield Message(
-            "the effect may flash more than three times a second, which can cause seizures; "
-            "warn your viewers, or use {option}",
-            {"option": Option("effect.limit_flashes", "true")},
         )
 
 

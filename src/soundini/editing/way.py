@@ -32,7 +32,7 @@ from soundini.editing.request.starting import (
     is_tuned,
     named_models,
 )
-from soundini.editing.request.unread import refuse_unused_settings
+from soundini.editing.request.unread import refuse_pictures_as_text, refuse_unused_settings
 from soundini.editing.sounds import LoadedSound
 from soundini.errors import ConfigError, ModelError, Option
 from soundini.models.config import EMBEDDED
@@ -66,6 +66,7 @@ def choose_ways(
     Raises:
         SoundiniError: two options contradict each other, an input cannot be used, or CLIP is missing and nothing can be drawn.
     """
+    refuse_pictures_as_text(request)
     if request.models == EMBEDDED and (pack := _pack_asked_for(request)):
         recipes = [
             x if _is_made_for(x, pack) else carried_over(x, EMBEDDED, pack) for x in request.recipes

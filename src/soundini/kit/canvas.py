@@ -14,6 +14,7 @@ import numpy as np
 from soundini.base.pixels import blend, decontaminate, patches, screen, tint
 from soundini.kit import camera, grade, particles, subject, surfaces, volumes
 from soundini.kit.order import Layer
+from soundini.kit.particles import Particles
 from soundini.kit.region import EDGES, Edge
 from soundini.kit.scene import Scene
 from soundini.kit.settings import RGB, rgb
@@ -180,7 +181,7 @@ class Canvas:
 
     def particles(
         self,
-        layers: Sequence[particles.Particles],
+        layers: Sequence[Particles],
         color: RGB,
         *,
         brightness: np.ndarray | float = 1.0,

@@ -64,6 +64,11 @@ class Effect(Trigger):
         """Return the scene's image with the effect. Values can be slightly outside [0, 1]."""
         return EffectRun(self, scene).draw(scene.picture, HIGHEST)
 
+    def moves_with(self, settings: Section) -> bool:
+        """Return whether the effect moves much of the picture. Its setting ``shake`` decides, unless it is itself a lens."""
+        is_lens = self.moves_picture and self.layer == "lens"
+        return is_lens or bool(getattr(settings, "shake", self.moves_picture))
+
     def read_settings(self, given: Mapping[str, object]) -> Section:
         """Return the effect's settings, with the values that the user gave for them. Other names are ignored.
 

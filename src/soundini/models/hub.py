@@ -198,12 +198,11 @@ class HubDownload:
 
         The weights come last, because a model is considered complete once it has them.
         """
-        from huggingface_hub import snapshot_download
+        from huggingface_hub import hf_hub_download
 
-        settings = [file for file in self.files if not file.endswith(".safetensors")]
-        with _hub_errors(self.model):
-            for files in filter(None, (settings, [f for f in self.files if f not in settings])):
-                snapshot_download(self.model, revision=self.revision, allow_patterns=files)
+        with _hub_errors(self.model):  # snapshot_download would wait for a silent Hub for ever
+            for file in sorted(self.files, key=lambda name: name.endswith(".safetensors")):
+                hf_hub_download(self.model, file, revision=self.revision)
 
 
 def plan_downloads(name: str, architectures: Collection[str] = ARCHITECTURES) -> list[HubDownload]:
@@ -234,9 +233,16 @@ def lacks_tiny_decoder(prior: str) -> bool:
 
 def _plan(name: str, architectures: Collection[str]) -> tuple[str, HubDownload]:
     """Return the architecture and the missing files of the first revision that has safetensors."""
-    from huggingface_hub import get_repo_discussions, hf_hub_download, model_info
+    from huggingface_hub import (
+        constants,
+        get_repo_discussions,
+        get_session,
+        hf_hub_download,
+        model_info,
+    )
 
     model, _, requested = name.partition("@")
+    timeout = get_session().timeout = constants.HF_HUB_ETAG_TIMEOUT  # by default there is none
 
     def revisions() -> Iterator[str]:
         yield requested or "main"
@@ -245,7 +251,7 @@ def _plan(name: str, architectures: Collection[str]) -> tuple[str, HubDownload]:
             yield from (pr.git_reference for pr in prs if pr.git_reference)
 
     for revision in revisions():
-        info = model_info(model, revision=revision, files_metadata=True)
+        info = model_info(model, revision=revision, files_metadata=True, timeout=timeout)
         sizes = {file.rfilename: file.size or 0 for file in info.siblings or ()}
         if not (config_file := next((file for file in _CONFIG_FILES if file in sizes), "")):
             _check_architecture(name, "unknown", architectures)

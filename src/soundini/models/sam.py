@@ -29,6 +29,7 @@ from soundini.base.installed import transformers_version_errors
 from soundini.base.resize import shrink
 from soundini.errors import ModelError
 from soundini.models.compute import cast_matrices_to_bfloat16, has_native_bfloat16, pick_device
+from soundini.models.state_files import check_permission
 
 SIDE = 448
 """Side of the network's square input in pixels. SAM was trained at 1024, but at 448 its attention windows need no padding."""
@@ -100,6 +101,7 @@ class Sam:
 
     @classmethod
     def load(cls, weights: Path, device: str) -> Sam:
+        check_permission(weights)
         try:
             tensors = load_file(weights)
         except SafetensorError, RuntimeError, OSError:

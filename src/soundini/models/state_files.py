@@ -1,6 +1,7 @@
 """Read weight files without running code from them, load the weights into networks, and report failures as one-line errors."""
 
 import io
+import os
 import pickle
 import zipfile
 from collections.abc import Iterable, Iterator, Mapping
@@ -83,6 +84,7 @@ def read_stored(path: Path) -> Any:
         raise ModelError(
             "there is no weight file {file}; check the path or fetch the weights", file=path
         )
+    check_permission(path)
     try:
         if path.suffix == ".safetensors":
             return load_file(path)
@@ -103,6 +105,15 @@ def read_stored(path: Path) -> Any:
         ) from error
     except Exception as error:  # a damaged file fails in the parser, in any way a parser can
         raise ModelError("{file} cannot be read as weights: fetch it again", file=path) from error
+
+
+def check_permission(path: Path) -> None:
+    """Refuse a weight file that this user may not read. safetensors would report it as missing."""
+    if path.exists() and not os.access(path, os.R_OK):
+        raise ModelError(
+            "{file}: this user may not read it; ask its owner to run: chmod a+r {file:shell}",
+            file=path,
+        )
 
 
 def _has_old_format(path: Path) -> bool:

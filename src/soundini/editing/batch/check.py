@@ -22,7 +22,7 @@ from soundini.editing.files import preparing_edit
 from soundini.editing.jobs.record import read_record
 from soundini.editing.models import ModelCache, weight_hashes
 from soundini.editing.overview import Overview
-from soundini.editing.request.default import DEFAULT, require_method
+from soundini.editing.request.default import DEFAULT, find_missing_dependency, require_method
 from soundini.editing.request.edit import EditRequest
 from soundini.editing.request.mattes import with_mattes
 from soundini.editing.request.outputs import check_outputs
@@ -33,7 +33,8 @@ from soundini.editing.request.record import MATTES, Record, follower_versions, h
 from soundini.editing.source import open_source
 from soundini.editing.way import choose_ways
 from soundini.errors import ConfigError, Message, NewerFormatError, Option, SoundiniError
-from soundini.models.store import SMALL_PACK
+from soundini.models.hub import is_pinned
+from soundini.models.store import LIGHT_PACK, SMALL_PACK
 
 _WAS_DRAWN = Message(
     "already drawn, so it is kept; use {option} to redo it by the paper's method",
@@ -212,8 +213,8 @@ def _compare_with_record(
 ) -> Outcome | None:
     """Skip a row if its output is intact and nothing that the user controls has changed.
 
-    The row is skipped with a warning if it would now come out differently for other reasons: another release has other settings
-    or weights, better mattes are installed, or a plain row would switch between drawing and sampling.
+    The row is skipped with a warning if it would now come out differently for other reasons: the weights have changed, another
+    release has other settings, better mattes are installed, or a plain row would switch between drawing and sampling.
     """
     if record.output["sha256"] != file_hash(request.output):
         return None
@@ -223,19 +224,39 @@ def _compare_with_record(
     if is_plain and ("paper" in request.ways) != ("paper" in recorded.ways):
         return replace(skipped, warnings=(_WAS_DRAWN if "paper" in request.ways else _WAS_SAMPLED,))
     with_current_mattes = with_mattes(request, [])
-    compared = request if request.recipe.mattes == "auto" else with_current_mattes
-    is_same = compared.is_same(recorded) and record.models["sha256"] == weight_hashes(
-        models.open(request), *recorded.recipes
-    )
+    is_same = request.is_same(recorded) or with_current_mattes.is_same(recorded)
+    has_other_weights = _has_other_weights(request, record, models)
     was_rougher = (recorded.recipe.mattes, with_current_mattes.recipe.mattes) == ("quick", "fine")
     tracker = record.versions.get(MATTES)
-    if is_same and not was_rougher and (tracker is None or tracker == follower_versions()[MATTES]):
+    has_same_mattes = not was_rougher and (
+        tracker is None or tracker == follower_versions()[MATTES]
+    )
+    if is_same and has_same_mattes and not has_other_weights:
         return skipped
     release = record.versions["soundini"]
-    if release == __version__ and not is_same:
+    # Another release or other weights may bring other settings, so only without them is a change certainly the user's.
+    if not is_same and release == __version__ and not has_other_weights:
         return None
     kept = Message(
         "already made by soundini {release} with other settings or models, so it is kept; use {option} to redo it",
         {"release": release, "option": Option("again")},
     )
     return replace(skipped, warnings=(kept,))
+
+
+def _has_other_weights(request: EditRequest, record: Record, models: ModelCache) -> bool:
+    """Return whether the weights of a finished row have changed or are gone. Models that the row names instead do not count."""
+    recorded = record.request
+    if _model_names(request) != _model_names(recorded):
+        # The sound may have chosen that pack, which it no longer does without CLIP.
+        return recorded.models == LIGHT_PACK and find_missing_dependency(None) is not None
+    try:
+        return record.models.get("sha256") != weight_hashes(models.open(request), *recorded.recipes)
+    except SoundiniError:
+        return True
+
+
+def _model_names(request: EditRequest) -> list[str]:
+    """List the models of an edit, without the commits to which those of the Hub are pinned."""
+    names = (request.models, request.prior, request.listener)
+    return [name.partition("@")[0] if is_pinned(name) else name for name in names]

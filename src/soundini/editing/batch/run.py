@@ -19,6 +19,7 @@ from soundini.editing.jobs.job import LOCK_WAIT_SECONDS, Job, delete_job, jobs_f
 from soundini.editing.jobs.listing import JobStatus
 from soundini.editing.models import ModelCache
 from soundini.editing.request.edit import NO_SOUND, SELF, EditRequest
+from soundini.editing.request.outputs import claiming_outputs
 from soundini.editing.request.paths import sidecar_path
 from soundini.errors import SoundiniError
 from soundini.events import EditEvent, FileDone
@@ -92,16 +93,17 @@ def edit_row(
         refuse_links(request.output, place.root)  # recheck: the first check may be old
         make_parent_folder(request.output)
         place.fetch_inputs(request)
-        folder = job_of(request.output, jobs)
-        _delete_job_if(folder, "done")  # the check found its result outdated
-        job, edit = yield from Job.beginning(request, folder, models.open(request), timeout)
-        event = None
-        with job, closing(edit), closing(job.run(edit)) as events:
-            for event in events:
-                yield event
-        assert isinstance(event, FileDone)
-        layer = [] if event.layer is None else layer_files(event.layer)
-        place.upload(*layer, event.path, event.recipe)
+        with claiming_outputs(request, timeout):
+            folder = job_of(request.output, jobs)
+            _delete_job_if(folder, "done")  # the check found its result outdated
+            job, edit = yield from Job.beginning(request, folder, models.open(request), timeout)
+            event = None
+            with job, closing(edit), closing(job.run(edit)) as events:
+                for event in events:
+                    yield event
+            assert isinstance(event, FileDone)
+            layer = [] if event.layer is None else layer_files(event.layer)
+            place.upload(*layer, event.path, event.recipe)
         return Outcome("done", event.seconds, warnings=event.warnings)
     except SoundiniError as error:
         why = str(error)

@@ -34,10 +34,18 @@ from soundini.editing.jobs.record import (
 from soundini.editing.jobs.window_files import STATE, WINDOWS, WindowFiles, make_windows_folder
 from soundini.editing.models import weight_hashes
 from soundini.editing.request.edit import EditRequest
+from soundini.editing.request.own_files import drop_claim
 from soundini.editing.request.plugins import require_plugins
 from soundini.editing.request.record import hash_inputs
 from soundini.editing.request.silence import keeping_silence
-from soundini.errors import ConfigError, MediaError, Message, NewerFormatError, on_failure
+from soundini.errors import (
+    ConfigError,
+    MediaError,
+    Message,
+    NewerFormatError,
+    on_failure,
+    shell_command,
+)
 from soundini.events import EditEvent, FileDone, MaskMade, StepDone
 from soundini.media.layer import drop_unfinished
 from soundini.models.pack import Pack
@@ -177,7 +185,8 @@ class Job:
     def name(self) -> str:
         """The name for ``soundini resume``."""
         at_home = self.folder.parent == jobs_folder()
-        return self.folder.name if at_home else str(self.folder)
+        is_like_option = self.folder.name.startswith("-")
+        return self.folder.name if at_home and not is_like_option else str(self.folder.absolute())
 
     def update(self, **changes: object) -> None:
         """Change fields of the record, also on disk."""
@@ -379,6 +388,7 @@ def delete_job(folder: Path) -> None:
             record = read_record(folder)
             for output in record.request.written:
                 drop_unfinished(output, record.token)
+                drop_claim(output)
         _drop_work(folder)
         delete_own(folder, _JOB_FILES)
     finally:
@@ -415,7 +425,8 @@ def _new_folder(stem: str) -> Path:
     with writing(home / stem):
         home.mkdir(parents=True, exist_ok=True)
         while True:
-            folder = home / f"{stem}-{secrets.token_hex(2)}"
+            # With a leading dash, the name would be read as an option.
+            folder = home / f"{stem}-{secrets.token_hex(2)}".lstrip("-")
             if not folder.exists():
                 folder.mkdir()
                 return folder
@@ -439,7 +450,7 @@ def _refuse_existing_job(folder: Path) -> None:
             "{folder} already has a job; resume it with soundini resume {same}, or choose another "
             "folder",
             folder=folder,
-            same=folder,
+            same=shell_command(str(folder.absolute())),
         )
 
 

@@ -8,7 +8,7 @@ from soundini.editing.request.edit import EditRequest, MaskRequest, way_of
 from soundini.errors import Message
 from soundini.models.store import LARGE_PARSER, converted_file
 
-_NOT_INSTALLED = Message(
+NO_FINE_MATTES = Message(
     "the mattes are quick; for fine ones, run: soundini weights fetch recommended"
 )
 
@@ -44,13 +44,12 @@ def parser_device(request: EditRequest) -> str:
 
 
 def chosen_mattes(asked: str, is_needed: bool, notes: list[Message]) -> str:
-    """Resolve the setting ``mattes``, falling back to ``quick`` if DINOv2 is not downloaded."""
+    """Resolve the setting ``mattes``, falling back to ``quick`` with a warning if DINOv2 is not downloaded."""
     if asked == "quick" or (asked == "auto" and not is_needed):
         return "quick"
     if has_large_parser():
         return "fine"
-    if asked == "fine":
-        notes.append(_NOT_INSTALLED)
+    notes.append(NO_FINE_MATTES)
     return "quick"
 
 

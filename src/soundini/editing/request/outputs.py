@@ -1,7 +1,10 @@
-"""Check the files that an edit will write."""
+"""Check and claim the files that an edit will write."""
+
+from contextlib import AbstractContextManager
 
 from soundini.base.files import check_output, check_target, check_writable
 from soundini.editing.request.edit import EditRequest
+from soundini.editing.request.own_files import CLAIM_WAIT_SECONDS, claiming
 from soundini.editing.request.paths import sidecar_path
 from soundini.media.layer import check_layer
 
@@ -21,3 +24,11 @@ def check_outputs(request: EditRequest, *, new_folder: bool = False) -> None:
     if request.layer is not None:
         check_layer(request.layer, request.inputs)
     check_target(sidecar_path(output), request.inputs)
+
+
+def claiming_outputs(
+    request: EditRequest, timeout: float = CLAIM_WAIT_SECONDS
+) -> AbstractContextManager[None]:
+    """Check the outputs of an edit, and claim them. Do so before any slow work, in which another edit could finish unseen."""
+    check_outputs(request)
+    return claiming(request.written[:-1], request.inputs, timeout)

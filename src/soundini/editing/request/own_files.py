@@ -1,18 +1,24 @@
-"""Recognise the files that soundini wrote, so that it overwrites no others.
+"""Recognise the files that soundini wrote, so that it overwrites no others, and keep two edits from one output.
 
 Such a file has a signature in its first bytes, or is named by a *record*: the ``.recipe.json`` beside an output.
 """
 
+import os
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
-from soundini.base.files import file_hash
+from filelock import FileLock
+
+from soundini.base.files import delete_own, file_hash, take_lock, write_durably
 from soundini.base.settings_files import read_json
 from soundini.editing.request.paths import is_record_of, sidecar_path
-from soundini.errors import ConfigError, Option
+from soundini.errors import ConfigError, Message, Option, SoundiniError
 
+CLAIM_WAIT_SECONDS = 0.5
+"""Default time to wait for an output that another edit has claimed, in which that edit can write its name."""
 _HEAD_BYTES = 512
 """Number of leading bytes that are searched for a signature."""
 _SIGNATURES = re.compile(
@@ -51,6 +57,62 @@ def refuse_foreign_files(paths: Sequence[Path], inputs: Iterable[Path] = ()) -> 
                 output=other,
                 option=Option("force"),
             )
+
+
+@contextmanager
+def claiming(
+    paths: Iterable[Path], inputs: Iterable[Path], timeout: float = CLAIM_WAIT_SECONDS
+) -> Iterator[None]:
+    """Refuse outputs that a running edit will write, and keep other edits from them until the block ends.
+
+    The lock and a note on its holder are hidden files beside each output, so that other users and machines see them too.
+
+    Args:
+        inputs: the files that are edited, by which a refused edit names this one.
+        timeout: seconds to wait for the other edit.
+    """
+    names = ", ".join(dict.fromkeys(path.name for path in inputs))
+    with ExitStack() as stack:
+        for path in map(Path.absolute, paths):
+            lock, note = _claim_files(path)
+            stack.callback(_release, _take_output(path, lock, note, timeout), note, lock)
+            write_durably(note, os.fsencode(f"process {os.getpid()}, with {names}"))
+        yield
+
+
+def drop_claim(path: Path) -> None:
+    """Delete the claim that a killed edit left on an output."""
+    lock, note = _claim_files(path)
+    if os.path.lexists(lock):
+        with suppress(SoundiniError):  # a running edit holds it
+            _release(_take_output(path, lock, note, 0), note, lock)
+
+
+def _claim_files(path: Path) -> tuple[Path, Path]:
+    return path.with_name(f".{path.name}.lock"), path.with_name(f".{path.name}.who")
+
+
+def _take_output(path: Path, lock: Path, note: Path, timeout: float) -> FileLock:
+    busy = Message("{file}: another edit is writing it; choose another name", {"file": path})
+    try:
+        return take_lock(lock, busy, timeout)
+    except ConfigError as error:
+        if error.message == busy:
+            with suppress(OSError):  # the other edit has just ended
+                raise ConfigError(
+                    "{file}: another edit is writing it ({holder}); choose another name",
+                    file=path,
+                    holder=os.fsdecode(note.read_bytes()),
+                ) from None
+        raise
+
+
+def _release(lock: FileLock, *files: Path) -> None:
+    """Delete the files of a claim while it is held, because afterwards they may be those of the next edit."""
+    for file in files:
+        with suppress(OSError):  # Windows keeps an open file
+            delete_own(file, re.escape(file.name))
+    lock.release()
 
 
 def _other_output(record: Path, paths: Sequence[Path]) -> Path | None:

@@ -3,20 +3,26 @@
 If it were ignored, an ablation would silently compare two equal edits. ``single`` is the request for one of the edit's sounds.
 """
 
+import re
 from collections.abc import Collection
 
 from soundini.config.presets import differing, load_preset, setting
 from soundini.config.reading import is_read
 from soundini.config.section import with_values
 from soundini.editing.request.edit import EditRequest, preset_for, way_of
-from soundini.errors import ConfigError
+from soundini.errors import ConfigError, Option
 from soundini.models.store import LIGHT_PACK
 
 _READERS = {"effect": "a drawn effect", "material": "a material"}
+_PICTURE_NAME = re.compile(
+    r"\S\.(jpe?g|jfif|png|webp|gif|bmp|tiff?|tga|hei[cf]|avif|jxl|exr|dng|psd|svg)\s*$",
+    re.IGNORECASE,
+)
 
 
 def refuse_unused_settings(request: EditRequest) -> None:
     """Raise a :class:`ConfigError` for a changed setting that no sound of an edit reads. Later sounds inherit from the first."""
+    refuse_pictures_as_text(request)
     for single in request.per_sound:
         if unread := _unread(single, request):
             way = way_of(single.recipe, single.models)
@@ -24,6 +30,20 @@ def refuse_unused_settings(request: EditRequest) -> None:
                 "{reader} does not read {names} here; leave that out, or choose the method or the models that it is for",
                 reader=_READERS.get(way, f"the method {single.recipe.method}"),
                 names=", ".join(unread),
+            )
+
+
+def refuse_pictures_as_text(request: EditRequest) -> None:
+    """Raise a :class:`ConfigError` for a text that is the file name of a picture, because only its letters would be read.
+
+    The name alone decides, so that a visitor of the web app cannot learn which files the server has.
+    """
+    for recipe in request.recipes:
+        if _PICTURE_NAME.search(text := recipe.guidance.words):
+            raise ConfigError(
+                "{option} takes words, and {text!r} is a picture, which cannot guide an edit; describe it in words",
+                option=Option("guidance.text"),
+                text=text,
             )
 
 

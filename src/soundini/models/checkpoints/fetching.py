@@ -3,7 +3,6 @@
 A *pack* is a named set of networks for an edit, such as ``paper-256``. *Importing* converts a download to soundini's format.
 """
 
-import os
 import re
 import shutil
 from collections.abc import Generator, Sequence
@@ -43,8 +42,6 @@ if TYPE_CHECKING:
     from filelock import FileLock
 
 
-OFFLINE_VARIABLE = "HF_HUB_OFFLINE"
-"""Environment variable that disables downloads if it is 1, as for Hugging Face's tools."""
 _LOCK_POLL_SECONDS = 0.5
 
 
@@ -109,16 +106,19 @@ def fetching(plan: FetchPlan, *, offline: bool = False) -> Generator[FetchEvent]
 
     All URLs of a checkpoint are tried, and then its alternatives. If one checkpoint fails, the others are still fetched.
     A download is deleted once it is imported, but a file that the user put into the folder stays. Another process's download is
-    waited for. With ``offline`` or ``$HF_HUB_OFFLINE``, only files in the downloads folder are imported.
+    waited for. With ``offline``, or if the Hub's client is set offline, only files in the downloads folder are imported.
     """
-    offline = offline or os.environ.get(OFFLINE_VARIABLE, "").lower() in ("1", "true", "yes", "on")
+    from huggingface_hub import is_offline_mode
+
+    offline = offline or is_offline_mode()
+    dead_hosts: set[str] = set()
     failed: list[Need] = []
     folder = downloads_folder()
     with ExitStack() as stack:
         stack.callback((yield from _wait_for_lock(folder, plan)).release)
         for need in plan.open_needs:
             for entry in need.candidates:
-                if (yield from _obtain(entry, offline=offline)):
+                if (yield from _obtain(entry, dead_hosts, offline=offline)):
                     break
             else:
                 if not need.has_fallback:
@@ -146,8 +146,14 @@ def _wait_for_lock(folder: Path, plan: FetchPlan) -> Generator[FetchEvent, None,
         yield DownloadProgress(entry.file, downloaded_bytes(), entry.expected_bytes)
 
 
-def _obtain(entry: Entry, *, offline: bool) -> Generator[FetchEvent, None, bool]:
-    """Fetch and import a checkpoint, and return whether that succeeded. Offline, only existing downloads are used."""
+def _obtain(
+    entry: Entry, dead_hosts: set[str], *, offline: bool
+) -> Generator[FetchEvent, None, bool]:
+    """Fetch and import a checkpoint, and return whether that succeeded. Offline, only existing downloads are used.
+
+    Args:
+        dead_hosts: the hosts that are not asked again. One that does not answer is added.
+    """
     if status_of(entry).state == "ready":  # another process fetched it while we waited
         return True
     for path, source in downloads(entry):
@@ -156,7 +162,6 @@ def _obtain(entry: Entry, *, offline: bool) -> Generator[FetchEvent, None, bool]
             return True
     if offline:
         return False
-    dead_hosts = set()
     for source, url in [(s, url) for s in entry.sources for url in s.urls]:
         if (host := urlsplit(url).netloc) in dead_hosts:
             continue

@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from pathlib import Path
 
 import torch
@@ -75,7 +76,10 @@ def write_safetensors(
     with PartialFile(path, token) as target:
         with writing(path):
             tensors = {key: value.detach().contiguous() for key, value in state.items()}
+            mode = target.partial.stat().st_mode
             save_file(tensors, target.partial, dict(notes) if notes else None)
+            with suppress(PermissionError):  # some file systems have no modes
+                target.partial.chmod(mode)  # safetensors makes the file anew, for its owner alone
         target.commit()
     return path
 

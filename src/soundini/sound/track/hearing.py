@@ -106,15 +106,19 @@ class SoundTrack:
 
     @property
     def summary(self) -> dict[str, float]:
-        """Like :attr:`mean_predicted`, but with ``SAMPLED`` split into its individual classes."""
+        """Like :attr:`mean_predicted`, but with ``SAMPLED`` split into its individual classes.
+
+        Classes with identical rows are no rivals, so they count together, under the name of the one that is shown most.
+        """
         shares = self.mean_predicted
         if shares.pop(SAMPLED, 0):
             predicted_classes = self.predicted_classes.weighted(self.strength)
-            shares |= {
-                n: share
-                for n, share in predicted_classes.items()
-                if self.table[n].effect == SAMPLED
-            }
+            shown = [n for n, x in self.chosen_classes.weighted(self.strength + 1e-6).items() if x]
+            names: dict[SoundClass, str] = {}
+            for name in dict.fromkeys((*shown, *predicted_classes)):
+                if (row := self.table[name]).effect == SAMPLED and name in predicted_classes:
+                    first = names.setdefault(replace(row, name=""), name)
+                    shares[first] = shares.get(first, 0) + predicted_classes[name]
         return dict(sorted(shares.items(), key=lambda item: -item[1]))
 
     @property

@@ -108,6 +108,24 @@ def test_parts_move_with_the_picture():
     assert begins == pytest.approx(list(horizons), abs=10)
 
 
+def test_a_swinging_leg_is_kept_beside_a_crowd():
+    """The leg moves too far for the flow, and is a small part of all the figures."""
+
+    def parse(image):
+        shares = np.zeros((len(PARTS), 112, 192), np.float32)
+        shares[PARTS.index("person")] = is_red = image[::2, ::2, 0] / 2 > image[::2, ::2, 1]
+        shares[PARTS.index("building")] = ~is_red
+        return shares
+
+    wall = cv2.resize(np.random.default_rng(0).integers(60, 200, (28, 48), np.uint8), (384, 224))
+    pictures, columns = np.tile(wall[..., None], (12, 1, 1, 3)), range(20, 320, 25)
+    pictures[:, 130:] = 200, 40, 40
+    for picture, column in zip(pictures, columns, strict=True):
+        picture[30:130, column : column + 16] = 200, 40, 40
+    for mattes, column in zip(parsed_by(parse).follow(pictures), columns, strict=True):
+        assert mattes.parts[PARTS.index("person"), 20:55, column // 2 + 4].mean() > 0.5
+
+
 def test_a_lapse_of_the_parser_is_bridged_and_a_lasting_change_is_believed():
     seen = iter([1, 0, 1, 0, 0, 0, 0, 0])
 
@@ -126,8 +144,8 @@ def test_a_lapse_of_the_parser_is_bridged_and_a_lasting_change_is_believed():
     assert animal[-1] < 0.1
 
 
-@pytest.mark.parametrize(("speed", "parsed"), [(1, 2), (130, 3)])
-def test_only_a_fast_figure_costs_a_keyframe_more(speed, parsed):
+@pytest.mark.parametrize(("speed", "parsed"), [(1, 2), (130, 7)])
+def test_only_a_fast_figure_costs_more_keyframes(speed, parsed):
     calls = []
 
     def parse(picture):
@@ -141,7 +159,8 @@ def test_only_a_fast_figure_costs_a_keyframe_more(speed, parsed):
         picture[80:140, 20 + speed * number % 300 :][:, :40] = 255
     found = list(parsed_by(parse).follow(pictures, 5))
     assert len(calls) == parsed
-    assert found[3].parts.sum(0)[pictures[3, ::2, ::2, 0] == 255].mean() > 0.9
+    for mattes, picture in zip(found, pictures, strict=True):
+        assert mattes.parts.sum(0)[picture[::2, ::2, 0] == 255].mean() > 0.9
 
 
 def test_parts_change_at_a_cut():

@@ -80,7 +80,6 @@ class CroppingMattes(ParsedMattes[LargeParser]):
 
     step = 2 * KEYFRAME_STEP
     min_iou = 0.85
-    min_gap_frames = 1
 
     def keyframe(self, frame: SizedFrame, before: Carried | None = None) -> np.ndarray:
         front = _front(parsed := self.parse(frame))

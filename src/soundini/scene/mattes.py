@@ -62,6 +62,9 @@ _DARK_ODDS_FACTOR = 3.0
 """Factor on the odds of figures in the dark, where the parsers give heads and limbs low probabilities."""
 _SPECK_AREA = 150
 """Pixels added to both the intersection and the union of figures, so that specks do not trigger extra parsing."""
+_SPECK_SHARE = 0.07
+"""The same for a patch of the frame, as a fraction of its area."""
+_MIN_PATCH_IOU = 0.6
 _CACHE_BYTES = 48 * 2**20
 """Size of the memory cache of parsed frames and flows. With it, masking and editing share them even without a disk cache."""
 
@@ -216,12 +219,10 @@ class ParsedMattes[ParserT: Parser]:
 
     Attributes:
         min_iou: the middle frame is corrected if the figures warped there from the two keyframes have a lower IoU.
-        min_gap_frames: minimum number of frames between two keyframes for such a correction.
     """
 
     step = KEYFRAME_STEP
     min_iou = 0.6
-    min_gap_frames = 3
 
     def __init__(self, parser: ParserT, stored: StoredClip | None = None) -> None:
         self.parser = parser
@@ -339,7 +340,7 @@ class ParsedMattes[ParserT: Parser]:
                     return index, self.keyframe(frames[rows[index]], earlier)
             index = len(guesses) // 2 + 1
             both = guesses[index - 1]
-            if len(guesses) < self.min_gap_frames or _overlap(*both) >= self.min_iou:
+            if _agree(both, self.min_iou):
                 return None
             return index, correct(frames[rows[index]], mix(*both, index / (len(rows) - 1)), both)
 
@@ -379,9 +380,15 @@ def _find_jump(losses: Sequence[float]) -> int | None:
     return None
 
 
-def _overlap(*guesses: Carried) -> float:
+def _agree(guesses: Sequence[Carried], min_iou: float) -> bool:
+    """Compare the figures of two guesses, as a whole and in every patch. Beside a crowd, a lost leg hardly changes the whole."""
     earlier, later = (total_share(each.matte, *FOREGROUND) > 0.5 for each in guesses)
-    return ((earlier & later).sum() + _SPECK_AREA) / ((earlier | later).sum() + _SPECK_AREA)
+    both, either = earlier & later, earlier | later
+    if (both.sum() + _SPECK_AREA) / (either.sum() + _SPECK_AREA) < min_iou:
+        return False
+    patch = (min(both.shape) // 3 + 1,) * 2
+    both, either = (cv2.blur(x.astype(np.float32), patch) + _SPECK_SHARE for x in (both, either))
+    return bool((both / either).min() >= _MIN_PATCH_IOU)
 
 
 def _flows(lights: Sequence[np.ndarray], figures: np.ndarray) -> np.ndarray:

@@ -133,3 +133,12 @@ def test_without_the_extra(capsys, monkeypatch):
     code, err = told(capsys)
     assert code == 2
     assert 'pip install ".[web]"' in err
+
+
+def test_small_replies_are_sent_without_delay():
+    with (
+        listen("127.0.0.1", 0) as listener,
+        socket.create_connection(listener.getsockname()),
+        listener.accept()[0] as connection,
+    ):
+        assert connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY)

@@ -63,8 +63,7 @@ def make_app(
         version=__version__,
         description="Edit videos by sounds. Sessions are kept in a cookie: keep it to find your files and jobs again.",
         openapi_url=f"{PREFIX}/openapi.json",
-        docs_url=None,  # these pages would fetch scripts from the network
-        redoc_url=None,
+        docs=None,  # these pages would fetch scripts from the network
     )
     app.include_router(make_router(service))
     app.include_router(_page_router())
@@ -187,7 +186,10 @@ def listen(host: str, port: int | None) -> socket.socket:
         asked = PORT if port is None else port
         found = socket.getaddrinfo(host, asked, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE)
         family, *_, address = found[0]
-        return socket.create_server(address, family=family, backlog=_BACKLOG)
+        listener = socket.create_server(address, family=family, backlog=_BACKLOG)
+        # Connections inherit this. asyncio does not set it for a socket of protocol 0, and small replies would wait 40 ms.
+        listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        return listener
     except OSError as error:
         if port is None:
             return listen(host, 0)

@@ -80,6 +80,12 @@ def test_from_upload_to_result(live, visitor, form, media, tmp_path):
         assert sum(1 for _ in reader.frames()) == 6
     part = client.get(f"/api/v1/jobs/{job_id}/video", headers={"range": "bytes=4-7"})
     assert (part.status_code, part.content) == (206, b"ftyp")
+    for path in (f"/api/v1/jobs/{job_id}/video", f"/api/v1/files/{asked['video']}/content"):
+        tags = client.get(path).headers["etag"], '"another"'
+        assert [client.get(path, headers={"if-none-match": x}).status_code for x in tags] == [
+            304,
+            200,
+        ]
     layer = client.get(f"/api/v1/jobs/{job_id}/layer")
     assert layer.headers["content-disposition"].endswith('.mov"')
     (tmp_path / "layer.mov").write_bytes(layer.content)

@@ -70,6 +70,12 @@ def test_even_sizes_are_shown_as_they_are(service, media):
     assert list(result.video.parent.glob("*view*")) == []
 
 
+def test_a_lossless_result_is_shown_in_a_profile_that_phones_play(service, media):
+    job_id, _ = edited(service, media, media / "clip.mp4", "output.crf=0", scope="frame")
+    with av.open(playable_result(service.result(ME, job_id).video)) as container:
+        assert container.streams.video[0].profile == "High"
+
+
 def test_a_copy_grows_frame_by_frame(tmp_path, monkeypatch):
     from soundini.web import browser_copies
 

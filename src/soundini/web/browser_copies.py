@@ -7,6 +7,7 @@ from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 
+import av
 import cv2
 import numpy as np
 from PIL import Image
@@ -25,6 +26,8 @@ PREVIEW_SIDE = 800
 """Longest side of a frame in the page's player, in pixels."""
 _CRF = 23
 _JPEG_QUALITY = 82
+_LOSSLESS_PROFILE = "High 4:4:4 Predictive"
+"""x264 writes this profile at ``crf=0``, whatever the pixel format is. Phones cannot decode it."""
 _PHOTOGRAPH_FRAME_SECONDS = 10
 """Frame duration of the video made from a photograph. The page plays that video only as a clock."""
 
@@ -77,10 +80,12 @@ def playable_result(video: Path) -> Path:
 
 
 def write_playable_result(video: Path) -> None:
-    """Copy an edited video at full size, with its times and sound, if browsers cannot play its pixel format."""
+    """Copy an edited video at full size, with its times and sound, if browsers cannot play its pixel format or profile."""
+    with av.open(video) as container:
+        is_lossless = container.streams.video[0].profile == _LOSSLESS_PROFILE
     with Video(video) as reader:
         info = reader.info
-        if info.pixel_format == COMMON_PIXEL_FORMAT:
+        if info.pixel_format == COMMON_PIXEL_FORMAT and not is_lossless:
             return
         audio = "source" if info.has_audio else "none"
         copy = video.with_suffix(".view.mp4")

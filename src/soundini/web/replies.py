@@ -19,7 +19,8 @@ from fastapi.concurrency import run_in_threadpool
 from fastapi.responses import FileResponse, JSONResponse, StreamingResponse
 from PIL import Image
 from starlette.datastructures import Headers
-from starlette.types import Scope, Send
+from starlette.staticfiles import NotModifiedResponse, StaticFiles
+from starlette.types import Receive, Scope, Send
 
 from soundini.errors import Message, SoundiniError
 from soundini.web.errors import field_of
@@ -106,10 +107,21 @@ Owner = Annotated[str, Depends(_owner)]
 Language = Annotated[Translator, Depends(_translator)]
 
 
+class _RevalidatedFile(FileResponse):
+    """Answers with status 304 if the browser has the file already."""
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        self.set_stat_headers(await run_in_threadpool(Path(self.path).stat))
+        if StaticFiles().is_not_modified(self.headers, Headers(scope=scope)):
+            await NotModifiedResponse(self.headers)(scope, receive, send)
+        else:
+            await super().__call__(scope, receive, send)
+
+
 def file_reply(path: Path, name: str = "", disposition: str = "inline") -> FileResponse:
     """Answer with a file that the server made, to show (``inline``) or to save (``attachment``) under a name."""
     named = f"{name}{path.suffix}" if name else None
-    return FileResponse(
+    return _RevalidatedFile(
         path, headers=_SANDBOX, filename=named, content_disposition_type=disposition
     )
 
@@ -161,7 +173,7 @@ def upload_reply(path: Path) -> FileResponse:
         if signature in (head[: len(signature)], head[4:8])
     )
     kind = next(kinds, "application/octet-stream")
-    return FileResponse(path, media_type=kind, headers=_SANDBOX)
+    return _RevalidatedFile(path, media_type=kind, headers=_SANDBOX)
 
 
 class _BreakingStream(StreamingResponse):

@@ -95,6 +95,15 @@ def test_a_zoom_carries_the_mask_with_it():
     assert overlap(truth[0], truth[-1]) < 0.75
 
 
+@pytest.mark.parametrize("step", [9, 16])
+def test_a_stroke_keeps_its_shape_in_a_fast_pan_and_leaves_no_trail(step):
+    ground, mask = make.texture(180, 500), np.zeros((180, 320), np.float32)
+    cv2.line(mask, (250, 120), (280, 125), 1, 24)
+    frames = [ground[:, step * i : step * i + 320] for i in range(6)]
+    *_, last = track_masks([0], lambda _: mask, frames)
+    assert overlap(last, np.roll(mask, -5 * step, 1)) > 0.95
+
+
 def test_a_still_scene_keeps_its_mask():
     frames = [make.texture(64, 96)] * 10
     masks = list(track_masks([0], lambda _: make.disc_mask(), frames))

@@ -21,7 +21,8 @@ _EDGE_PIXELS = 4
 """Distance from a mask's edge within which the flow is not used: half the size of the patches that DIS matches."""
 _MARGIN = 0.25
 """Width of the surroundings of a mask in which flow is computed, as a fraction of the mask's longer side."""
-_MIN_MARGIN_PIXELS = 32
+_MIN_MARGIN_PIXELS = 64
+"""DIS finds no motion that is large against its picture, so a small mask needs this much in a fast pan."""
 
 
 def move_mask(mask: np.ndarray, here: np.ndarray, there: np.ndarray) -> np.ndarray:
@@ -42,25 +43,28 @@ def move_mask(mask: np.ndarray, here: np.ndarray, there: np.ndarray) -> np.ndarr
 
 
 def _motion_of(mask: np.ndarray, here: np.ndarray, there: np.ndarray) -> np.ndarray:
-    """Compute the flow inside a mask, smoothed, and continued into its surroundings. Far from the mask it is 0."""
+    """Compute the flow inside a mask, smoothed. Each pixel outside gets that of the nearest one inside."""
     solid = cv2.resize(mask, here.shape[1::-1], interpolation=cv2.INTER_AREA)
     motion = np.zeros((*solid.shape, 2), np.float32)
+    solid = (solid >= 0.5).astype(np.float32)
     box = bounds(solid)
     if box is None:
         return motion
     reach = max(_MIN_MARGIN_PIXELS, round(_MARGIN * max(box.width, box.height)))
     near = box_above(solid, 0, reach)
-    solid = (solid[near] >= 0.5).astype(np.float32)
     area = float(solid.sum())
     core = cv2.erode(solid, np.ones((2 * _EDGE_PIXELS + 1, 2 * _EDGE_PIXELS + 1), np.uint8))
     if core.sum() < 0.1 * area:
         core = solid
     spread = max(3.0, 0.08 * area**0.5)
     found = estimate_flow(here[near].copy(), there[near].copy())
-    weight = cv2.GaussianBlur(core, (0, 0), spread)
-    smooth = cv2.GaussianBlur(found.astype(np.float32) * core[..., None], (0, 0), spread)
+    weight = cv2.GaussianBlur(core[near], (0, 0), spread)
+    smooth = cv2.GaussianBlur(found * core[near][..., None], (0, 0), spread)
     motion[near] = smooth / np.maximum(weight, 1e-6)[..., None]
-    return motion
+    _, nearest = cv2.distanceTransformWithLabels(
+        (core == 0).view(np.uint8), cv2.DIST_L2, 3, labelType=cv2.DIST_LABEL_PIXEL
+    )
+    return motion[core > 0][nearest - 1]
 
 
 def track_masks(

@@ -230,6 +230,24 @@ def test_a_saved_film_carries_recipe_and_masks(service, short_form, media, tmp_p
     assert not service.uploads.facts(YOU, told.form.video).has_recipe
 
 
+def test_a_saved_film_carries_the_masks_of_every_sound(service, short_form, media, tmp_path):
+    painted = [{"frame": 0, "file": put(service, ME, "mask", media / "disc.png")}]
+    also = [{"effect": "rain", "masks": painted, "track": True}, {"effect": "sea", "keep": painted}]
+    job_id = service.submit(ME, short_form(service, effect="fire", also=also))
+    assert wait(service, ME, job_id).state == "done"
+    film = saved(service, job_id, tmp_path / "film.mp4")
+    put(service, YOU, "video", media / "clip.mp4")
+    put(service, YOU, "sound", media / "fire.wav")
+    told = service.restored(YOU, put(service, YOU, "recipe", film))
+    assert told.left_out == ()
+    rain, sea = told.form.also
+    assert rain.track
+    for mask in (*rain.masks, *sea.keep):
+        carried = read_mask_image(service.uploads.find(YOU, mask.file).path, (64, 96))
+        np.testing.assert_array_equal(carried, read_mask_image(media / "disc.png", (64, 96)))
+    assert len(rain.masks) == len(sea.keep) == 1
+
+
 def test_a_film_whose_recipe_is_damaged_is_a_film(service, short_form, tmp_path):
     job_id = service.submit(ME, short_form(service))
     assert wait(service, ME, job_id).state == "done"

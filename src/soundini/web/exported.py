@@ -26,13 +26,18 @@ _MAX_BOXES = 1000
 
 
 def exported_recipe(path: Path) -> dict[str, Any]:
-    """Read a recipe, add its masks to it, and cut the server's folders from the names of its models."""
+    """Read a recipe, add the masks of all its sounds, and cut the server's folders from the names of its models."""
     content: dict[str, Any] = read_json(path)
     request, masks = content["request"], {}
-    has_labels = bool(request["recipe"]["region"].get("label"))
-    for name in MaskRequest.model_validate(request["mask"]).files:
+    labels = [
+        (name, sound["recipe"]["region"].get("label"))
+        for sound in (request, *request.get("also", ()))
+        for name in MaskRequest.model_validate(sound["mask"]).files
+    ]
+    labelled = {name for name, label in labels if label}
+    for name in dict(labels):
         if (file := Path(resolve_named(path.parent, str(name)))).is_file():
-            data = file.read_bytes() if has_labels else _reencoded_mask(file)
+            data = file.read_bytes() if name in labelled else _reencoded_mask(file)
             content["inputs"][name.as_posix()] = sha256 = hashlib.sha256(data).hexdigest()
             masks[sha256] = base64.b64encode(data).decode()
     for name in ("models", "prior", "listener"):

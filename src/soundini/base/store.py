@@ -38,6 +38,8 @@ _CLIP_AGE_PENALTY_SECONDS = 24 * 3600
 _CLIP_PREFIX = "clip-"
 _CLIP_FOLDER = re.compile(r"(clip-[0-9a-f]{24}|canvas)-[0-9a-f]{24}")
 _OBJECT_FOLDER = re.compile("[0-9a-f]{32}")
+_VIDEO_DIGITS = 12
+"""How many digits of an object's folder name come from the fingerprint of its video."""
 _OBJECT_PROGRESS_FILES = r"done|(for|back)wards(-\d{6})?\.npz"
 _OWN_FILES = rf"[0-9a-f]{{24}}\.safetensors|\d{{6}}\.(png|jump)|{_OBJECT_PROGRESS_FILES}"
 """The names of the files in an entry. Other files in the store are neither counted nor deleted."""
@@ -90,11 +92,20 @@ def trim(keep: Path, room: float = 0) -> None:
             total -= used_bytes
 
 
-def forget(video: Path) -> None:
-    """Delete all entries of a video, which include small copies of its frames."""
+def object_key(video: Path | None, digest: str) -> str:
+    """Name the entry of a tracked object by the hexadecimal hash of its inputs, and by its video for :func:`forget`."""
     with suppress(OSError):
-        for path in folder().glob(f"{_CLIP_PREFIX}{_fingerprint(video)}-*"):
-            delete(path)
+        digest = (_fingerprint(video)[:_VIDEO_DIGITS] if video else "") + digest
+    return digest[:32]
+
+
+def forget(video: Path) -> None:
+    """Delete all entries of a video, which include small copies of its frames and the mattes of its objects."""
+    with suppress(OSError):
+        name = _fingerprint(video)
+        for pattern in (f"{_CLIP_PREFIX}{name}-*", f"{name[:_VIDEO_DIGITS]}*"):
+            for path in folder().glob(pattern):
+                delete(path)
 
 
 class StoredArrays(ABC):

@@ -154,6 +154,10 @@ def test_a_take_forms_in_the_video_and_another_waits_behind_it(
     page.get_by_text("What plays is what you download").wait_for()
     np.testing.assert_array_equal(downloaded(visitor)[1], first)
     assert len(visitor.jobs()) == 3
+    visitor.click("Effect")
+    visitor.take("rain")
+    takes.first.click()
+    page.locator(".drafts").get_by_text("+ rain").wait_for()
 
     visitor.set()
     page.reload()

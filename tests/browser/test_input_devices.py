@@ -38,7 +38,8 @@ def test_everything_can_be_done_with_the_keyboard(visit, media, axe):
             page.keyboard.press(key)
 
     paint()
-    page.get_by_role("button", name="Follow the motion").press("Enter")
+    page.get_by_role("button", name="Follow the motion", pressed=True).wait_for()
+    page.get_by_role("button", name="Box", exact=True).press("Enter")
     page.get_by_label("Frame", exact=True).press("End")
     visitor.frame(11)
     paint()

@@ -261,6 +261,59 @@ def test_a_take_is_repaired_without_sampling_and_keeps_its_name(visitor, server)
     assert "variant" not in page.locator(".gallery").inner_text()
 
 
+def test_a_sketch_has_only_the_settings_of_its_take(visitor):
+    page = visitor.set(*TINY).page
+    draft = page.evaluate(DRAFT) | {"span": [0, 1.5]}
+    visitor.leave(draft | {"effectSettings": {"color": "#00ff00", "size": 1.5}})
+    with page.expect_request(
+        lambda one: "/plays" in one.url and one.post_data_json["during"] == "0s-1.5s"
+    ) as sketch:
+        visitor.open()
+    page.get_by_label("Size", exact=True).wait_for()
+    assert page.locator(".effect-settings input").count() == 2, "the amount and the size"
+    visitor.generate()
+    (job,) = visitor.jobs()
+    for form in (sketch.value.post_data_json, job["form"]):
+        assert [x for x in form["settings"] if "effect." in x] == ["effect.settings.size=1.5"]
+    visitor.pick("fire")
+    page.get_by_label("Color", exact=True).wait_for()
+
+
+def test_a_new_sound_of_a_passage_is_heard(visitor, tmp_path):
+    visitor.go_to(6)
+    visitor.pick("rain")
+    visitor.until(f"{DRAFT}.others.length === 1 && {DRAFT}.volume === 0")
+    visitor.choose("sound", make.write_sound(tmp_path / "new.wav", surf(1.0).samples, 44_100))
+    visitor.until(f"{DRAFT}.sound.label === 'new.wav'")
+    assert visitor.page.evaluate(DRAFT)["volume"] == 1
+
+
+def test_what_was_pressed_outlasts_a_reload_and_a_change(visitor, server):
+    page = visitor.set(*TINY, "sound.envelope=off").page
+    search(visitor, 1, "ocean foam")
+    page.locator(".picker .tile").first.click()
+    plan(visitor, "→ deep blue ocean")
+    page.evaluate("() => { window.fetch = () => new Promise(() => {}); }")
+    page.locator(".generate").click()
+    page.locator(".making").get_by_text("Starting").wait_for()
+    page.reload()
+    page.get_by_text("What plays is what you download").wait_for(timeout=LONG)
+    assert len(visitor.jobs()) == 1
+
+    amount = page.get_by_role("slider", name="Amount", exact=True)
+    with page.expect_download(timeout=LONG), server.holding():
+        (form,) = (job["form"] for job in visitor.jobs())
+        assert page.request.post(f"{visitor.address}api/v1/jobs", data=form | {"seed": 9}).ok
+        visitor.until("fetch('/api/v1/jobs').then(x => x.json()).then(x => x[0].step)")
+        amount.fill("0.5")
+        visitor.until("fetch('/api/v1/jobs').then(x => x.json()).then(x => x.length === 3)")
+        visitor.save("film")
+        amount.fill("0.75")
+        visitor.until("fetch('/api/v1/jobs').then(x => x.json()).then(x => x.length === 4)")
+        assert "cancelled" not in [job["state"] for job in visitor.jobs()]
+    page.get_by_text("What plays is what you download").wait_for(timeout=LONG)
+
+
 def test_a_take_waits_for_its_frames_and_shows_its_warnings(visitor):
     page, held = visitor.set(*TINY, "sound.offset=-0.6").page, []
     page.route(re.compile(r"/plays\?.*job=\w"), lambda route: held.append(route))

@@ -372,3 +372,71 @@ def test_long_first_waits_are_explained_and_space_pauses_after_a_click(visit, cl
     visitor.tap(*BALL)
     page.get_by_text("The first time can take").wait_for()
     page.unroute_all(behavior="ignoreErrors")
+
+
+def test_changes_alone_replaces_the_object_of_another_frame(visit, clip):
+    visitor = visit()
+    visitor.choose("video", clip[0])
+    visitor.frame(0)
+    visitor.take("rain")
+    for frame in (0, 4):
+        visitor.go_to(frame)
+        click(visitor, BALL, "changes alone")
+        visitor.until(f"{DRAFT}.object.endsWith('@{frame}')")
+    assert ";" not in visitor.page.evaluate(DRAFT)["object"]
+
+
+def test_clear_spares_the_repairs_of_other_frames(visit, media):
+    visitor = visit().bring(media)
+    for frame in (2, 5):
+        visitor.go_to(frame)
+        visitor.paint(GROUND, NEAR, tool="Eraser")
+    clear = visitor.page.get_by_role("button", name="Clear")
+    clear.dblclick()
+    assert [one["frame"] for one in visitor.page.evaluate(DRAFT)["repairs"]] == [2]
+    assert clear.is_disabled()
+
+
+def test_the_first_brush_stroke_follows_a_pan_and_is_repaired_where_it_has_gone(visit, tmp_path):
+    ground, visitor = make.texture(120, 240), visit()
+    frames = [ground[:, 8 * n : 8 * n + 160].copy() for n in range(8)]
+    visitor.choose("video", make.write_video(tmp_path / "pan.mp4", frames, fps=8))
+    visitor.frame(0)
+    visitor.take("rain")
+    visitor.go_to(0)
+    visitor.paint((0.7, 0.5), (0.8, 0.5))
+    visitor.go_to(7)
+    visitor.until_painted((0.4, 0.5))
+    assert visitor.painted((0.75, 0.5)) == [0]
+    visitor.paint((0.8, 0.2), (0.9, 0.2))
+    draft = visitor.page.evaluate(DRAFT)
+    assert (len(draft["layers"]), [one["field"] for one in draft["repairs"]]) == (1, ["add"])
+    assert visitor.trouble == []
+
+
+def test_an_object_shows_its_effect_after_the_server_was_restarted(visit, server, clip):
+    visitor, held = visit(), []
+    page = visitor.page
+    visitor.choose("video", clip[0])
+    visitor.frame(0)
+    visitor.pick("gold", "materials")
+    visitor.click("Pause")
+    visitor.go_to(0)
+    page.route("**/followings", lambda route: route.continue_() if held else held.append(route))
+    click(visitor, BALL, "changes alone")
+    while not held:
+        page.wait_for_timeout(50)
+    held[0].abort()
+    visitor.go_to(4)
+    shown = SPARED.replace(".stage .spared", ".stage .edited")
+    is_gold = f"({shown})({list(BALL)})[1] > 60"  # the ball has 30
+    page.locator(".unfollowed").first.wait_for(state="detached", timeout=LONG)
+    visitor.drawn()
+    visitor.until(is_gold)
+    assert server.stop() == 0
+    server.start()
+    with page.expect_response("**/plays?*") as played:
+        page.get_by_role("slider", name="Amount", exact=True).fill("0.95")
+    played.value.finished()
+    visitor.drawn()
+    visitor.until(is_gold)

@@ -267,6 +267,12 @@ class Visitor:
         field.blur()
         return self
 
+    def offer_example(self, form: dict) -> None:
+        """Let the first view offer the example ``fire`` with a form, from the next visit on."""
+        self.page.add_init_script(NO_EXAMPLES.replace("json([])", "json([{ name: 'fire' }])"))
+        self.page.route("**/examples/fire/*", lambda route: route.fulfill(path=SHEET))
+        self.page.route("**/examples/fire", lambda route: route.fulfill(json=form))
+
     def leave(self, draft: dict) -> Visitor:
         """Leave the page, and store a draft for the next visit. An open page could overwrite it, or still ask for its own."""
         self.page.goto(f"{self.address}page/0/icon.svg")

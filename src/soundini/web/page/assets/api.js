@@ -2,6 +2,7 @@
 import { language, text } from "./dom.js";
 
 const API = "/api/v1";
+export const TRY_AGAIN = 3000; // milliseconds after a connection was lost
 
 export class Problem extends Error {
   constructor(words, status, field = "") {
@@ -74,7 +75,7 @@ export const namedParts = (form) => open("POST", "/parts", form).then(bitmapOf);
 export const roughOutline = (file, index, [x, y]) =>
   open("GET", `/files/${file}/frames/${index}/thing.png?x=${x}&y=${y}`).then(bitmapOf);
 // Let the server work on a form. `take` is called with the latest line of JSON that tells how far it is.
-export const streamLines = async (path, form, take, signal) => {
+const readLines = async (path, form, take, signal) => {
   const reader = readerOf(await open("POST", path, form, signal));
   let rest = "";
   for (let part; !(part = await reader.read().catch(lost)).done;) {
@@ -85,6 +86,14 @@ export const streamLines = async (path, form, take, signal) => {
     if (latest !== null) take(latest);
   }
 };
+// Do the same, and begin again whenever the connection is lost, which `onLost` is told.
+export const streamLines = (path, form, take, signal, onLost = () => {}) =>
+  readLines(path, form, take, signal).catch(async (error) => {
+    if (!(error instanceof Problem) || error.status) throw error;
+    onLost();
+    await new Promise((go) => setTimeout(go, TRY_AGAIN));
+    return streamLines(path, form, take, signal, onLost);
+  });
 // Receive the frames of an edit while the server draws them. `take` is called with each frame's number in the video and its picture.
 const HEAD = 8; // bytes before each picture: its number and its size
 const NO_FRAME = 2 ** 32 - 1; // the number of a problem

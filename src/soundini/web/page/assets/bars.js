@@ -18,7 +18,7 @@ import {
   rows,
   watch,
 } from "./draft.js";
-import { brief, draw, icon, ICONS, make, makeButton, makeTool, seconds, text } from "./dom.js";
+import { brief, draw, icon, ICONS, isFirstClick, make, makeButton, makeTool, seconds, text } from "./dom.js";
 import { soundName, tinted } from "./effects.js";
 import { stateOf, watchFollowing } from "./following.js";
 import { generatedFilm, noteGenerated } from "./generated.js";
@@ -229,7 +229,7 @@ export const addButton = makeButton(
   icon(ICONS.add),
   make("span", {}, text("bar.add")),
 );
-export const dropButton = makeTool("bar.drop", ICONS.clear, { onclick: drop });
+export const dropButton = makeTool("bar.drop", ICONS.clear, { onclick: (event) => isFirstClick(event) && drop() });
 watch(null, (names) => (String(names) !== "frame" || passagesOf(draft).length > 1) && show());
 for (const watchOther of [watchHeard, watchPlan, watchFollowing, watchView]) watchOther(show);
 export const start = show;

@@ -1,5 +1,5 @@
 // The edits and the drafts that were deleted within a week. Each can be restored.
-import { clock, make, makeButton, text } from "./dom.js";
+import { clock, isFirstClick, make, makeButton, text } from "./dom.js";
 import { binned, emptyBin, restoreJobs, titleOf, watchBin } from "./jobs.js";
 import { sayWrong } from "./notice.js";
 import { binnedDrafts, forgetBinnedDrafts, nameOfDraft, restoreDraft, watchShelf } from "./shelf.js";
@@ -17,8 +17,10 @@ export const element = make(
   makeButton({ class: "small", onclick: () => offer(text("bin.sure"), empty, "destroy") }, text("bin.empty")),
 );
 
-const line = (name, onclick) =>
-  make("li", {}, make("span", {}, name), makeButton({ class: "small", onclick }, text("bin.restore")));
+const line = (name, restore) => {
+  const onclick = (event) => isFirstClick(event) && restore();
+  return make("li", {}, make("span", {}, name), makeButton({ class: "small", onclick }, text("bin.restore")));
+};
 const show = () => {
   list.replaceChildren(
     ...binned.map((job) =>

@@ -94,6 +94,13 @@ export const duration = (value) =>
   value < 90
     ? text("about.seconds", { count: Math.max(1, Math.round(value)) })
     : text("about.minutes", { count: Math.round(value / 60) });
+// Return what `valueOf` gave when this tab was left or reloaded, or null.
+export const overReload = (key, valueOf) => {
+  const value = JSON.parse(sessionStorage.getItem(key) ?? "null");
+  sessionStorage.removeItem(key); // a copy of the tab must not get it too
+  addEventListener("pagehide", () => sessionStorage.setItem(key, JSON.stringify(valueOf())));
+  return value;
+};
 export const debounce = (work, wait) => {
   let timer = 0;
   return (...given) => {

@@ -10,6 +10,7 @@ import {
   make,
   makeButton,
   makeProgress,
+  overReload,
   sentence,
   targetOf,
   text,
@@ -20,8 +21,10 @@ import {
   away,
   BUSY,
   cancel,
+  downloads,
   fileNameOf,
   find,
+  isSame,
   jobs,
   phase,
   refresh,
@@ -48,7 +51,7 @@ import { offer } from "./toast.js";
 import { watchPlan } from "./plan.js";
 import { planned } from "./planning.js";
 import { complain, problemOf } from "./problems.js";
-import { arrived } from "./uploads.js";
+import { arrived, isUnderway } from "./uploads.js";
 
 const MODELS_LOAD = 3000; // milliseconds after which a server that has just started may know the price
 const KINDS = {
@@ -59,9 +62,8 @@ const KINDS = {
 };
 const SETTLE = 700; // milliseconds in which a button that changed ignores clicks that were meant for the one before
 let settled = 0;
-const AWAITED = "soundini-awaited";
-const awaited = new Map(JSON.parse(sessionStorage.getItem(AWAITED) ?? "[]")); // kinds by the ids of their jobs; kept after a reload
-addEventListener("pagehide", () => sessionStorage.setItem(AWAITED, JSON.stringify([...awaited])));
+const pressed = []; // the kinds whose requests are not through yet
+const cutOff = overReload("soundini-pressed", () => (isUnderway() ? [] : pressed));
 /** @type {string | null} a kind that could not be requested, because the server did not answer */
 let asked = null;
 
@@ -132,14 +134,6 @@ const missing = ({ layer }) => {
   const bad = draft.settings.split("\n").find((line) => line.trim() && !line.includes("="));
   return bad ? ["settings", text("need.settings", { line: bad })] : null;
 };
-const plain = (value) => JSON.stringify(value === undefined || value?.length === 0 ? null : value);
-// The server's form also has the fields that were left out, with their empty values.
-const isSame = (stored, asked) =>
-  Object.keys(stored).every((name) =>
-    name === "also"
-      ? stored.also.length === asked.also.length && stored.also.every((more, i) => isSame(more, asked.also[i]))
-      : plain(stored[name]) === plain(name in asked || stored[name] ? asked[name] : stored[name]),
-  );
 // A generated film is only written again if its part, its bar or its mix has changed.
 const cutOf = (form) => {
   const { audio, volume, span, others } = fieldsOf(form, draft.video);
@@ -153,7 +147,7 @@ const request = async (kind) => {
     await arrived(); // uploads may still be running
     await planned();
     if (kind === "film" && outdatedFilm() && BUSY.includes(generatedJob()?.state))
-      return awaited.set(generatedJob().id, kind);
+      return downloads.set(generatedJob().id, kind);
     const lacks = missing(KINDS[kind]);
     if (lacks) throw new Problem(lacks[1], 0, lacks[0]);
     const { scope, layer } = KINDS[kind];
@@ -163,9 +157,8 @@ const request = async (kind) => {
     const isAsSeen = ({ summary }) => mattes === "quick" || summary.mattes === "fine"; // their model may have come since
     const made = jobs.find((job) => job.state === "done" && isAsSeen(job) && isSame(job.form, form));
     if (made) return save(made, kind);
-    const begun = jobs.find((job) => BUSY.includes(job.state) && isSame(job.form, form));
-    const [id] = begun ? [begun.id] : await submit([form], generatedFilm()?.label);
-    awaited.set(id, kind);
+    const [id] = await submit([form], generatedFilm()?.label);
+    downloads.set(id, kind);
     return show();
   } catch (error) {
     if (!(error instanceof Problem)) return refuse(text("job.failed", { error: sentence(String(error)) }));
@@ -179,7 +172,12 @@ const request = async (kind) => {
 };
 // One request waits for the other, and then finds its job.
 let lastRequest = Promise.resolve();
-const take = (kind) => (lastRequest = lastRequest.then(() => request(kind)).then(() => {}));
+const take = (kind) => {
+  pressed.push(kind);
+  lastRequest = lastRequest.then(() => request(kind)).then(() => void pressed.shift());
+};
+// Ask again for what a reload has cut off.
+export const goOn = () => cutOff?.forEach(take);
 
 // Return the job that did not come to its end, if there is one to resume. Of takes that were stopped, only the one that is shown counts.
 const unfinished = (newest) => {
@@ -203,15 +201,15 @@ const show = () => {
     asked = null;
     take(kind);
   }
-  for (const [id, kind] of awaited) {
+  for (const [id, kind] of downloads) {
     const job = find(id);
     if (!["done", "failed"].includes(job?.state)) continue; // a stopped one may be resumed
-    awaited.delete(id);
+    downloads.delete(id);
     if (job.state === "done") save(job, kind);
     if (job.state === "failed")
       complain(job.field, job.error) || refuse(text("job.failed", { error: sentence(job.error) }));
   }
-  const made = jobs.filter(({ id, scope }) => scope === "all" || awaited.has(id));
+  const made = jobs.filter(({ id, scope }) => scope === "all" || downloads.has(id));
   const own = [generatedJob(), jobOf(draft)].find((job) => BUSY.includes(job?.state));
   const busy = own ?? made.find(({ state }) => state === "running") ?? made.find(({ state }) => state === "queued");
   const job = busy ?? (generate.isStarting ? null : unfinished(made[0]));
@@ -235,8 +233,8 @@ const show = () => {
   stop.onclick = () => {
     if (busy) return cancel(job.id);
     // It may have been begun in another tab. What is generated is looked at first.
-    if (!awaited.has(job.id) && (job.form.layer || !isGenerated(job.form)))
-      awaited.set(job.id, job.form.layer ?? "film");
+    if (!downloads.has(job.id) && (job.form.layer || !isGenerated(job.form)))
+      downloads.set(job.id, job.form.layer ?? "film");
     return resume(job.id);
   };
 };

@@ -1,6 +1,6 @@
 // Receive the drawn frames of the edit. Playing never waits for them: if they come too slowly, they are drawn smaller, and then
 // fewer. After a change, the old frames stay, marked as such, until new ones replace them.
-import { Problem, streamFrames } from "./api.js";
+import { Problem, streamFrames, TRY_AGAIN } from "./api.js";
 import { choosing, watchChoosing } from "./choosing.js";
 import { draft, facts, frameRate, madeFrom, soundRows, watch } from "./draft.js";
 import { debounce } from "./dom.js";
@@ -41,7 +41,6 @@ const LARGE = 1e6; // pixels of a video that begins to play at the second level
 const STILL_FRAMES = 6; // drawn frames of it while nothing plays
 const SETTLE = 50; // milliseconds after a change, in which another may follow
 const REFINE = 500; // and without a frame, after which the fine mattes are asked for
-const TRY_AGAIN = 3000;
 const MAX_FAILURES = 5; // until something is changed
 const pictures = new Map(); // {jpeg, level, isOld} by the number of the frame in the video
 const unknown = new Set(); // frames that were drawn before an object was followed there
@@ -142,7 +141,9 @@ const drawFrom = async (frame, itsLevel) => {
     const form = film?.form ?? (await wholeForm("all"));
     const how = { ...LEVELS[itsLevel], job: film?.id };
     const at = drawnFor(frame);
-    if (stream === mine) await streamFrames({ ...narrowed(form), at }, how, true, take, mine.abort.signal);
+    // A server that was restarted has to find the objects again, which a draft would not wait for.
+    const asDraft = Boolean(film) || !following.isDone();
+    if (stream === mine) await streamFrames({ ...narrowed(form), at }, how, asDraft, take, mine.abort.signal);
     if (stream === mine)
       exhausted =
         length() > 2 * KEPT ? !mine.arrivals.length : itsLevel === SHARP || countFrom(at, isDrawn) < frameCount();
@@ -283,7 +284,7 @@ watchReading((isNew) => {
 following.watchFollowing(() => {
   const stale = [...unknown].filter(following.knownNow());
   const isSeen = stale.includes(draft.frame) && playing === null;
-  const isDone = following.share() === null && (stale.length > 0 || stream !== null);
+  const isDone = following.share() === null && (stale.length > 0 || stream !== null || failures > 0);
   if (!isSeen && !isDone && stale.length < frameRate()) return;
   stop();
   for (const frame of stale) {

@@ -2,7 +2,7 @@
 import { change, draft, watch } from "./draft.js";
 import { make, makeButton, sentence, text, textOr } from "./dom.js";
 import { effectOf, soundName, tinted } from "./effects.js";
-import { sketched } from "./generated.js";
+import { heededSettings, heeds, sketched } from "./generated.js";
 import { heardOf, likeliest, watchHeard } from "./heard.js";
 import { watchPlan } from "./plan.js";
 import { lookOf, markChosen, tile, tileGroup } from "./tiles.js";
@@ -73,6 +73,7 @@ const stylesFor = (effect, { choices, default: usual }) => {
 };
 
 let shown;
+let offered = ""; // the effect and the settings that have controls
 let controls = [];
 const reset = makeButton(
   { class: "link", onclick: () => change({ effectSettings: {}, place: "" }) },
@@ -126,7 +127,7 @@ const settingsAt = (strength) => {
   const setting = Object.keys(GROWTH)
     .map((name) => declared.find((one) => one.name === name && one.kind === "number"))
     .find(Boolean);
-  if (!setting?.default) return draft.effectSettings;
+  if (!setting?.default || !heeds(draft, setting.name)) return draft.effectSettings;
   const grown = (factor) => setting.default * Math.max(1, factor) ** GROWTH[setting.name];
   const valueAt = (factor) =>
     factor > 1 ? Number(Math.min(grown(factor), setting.maximum ?? Infinity).toFixed(2)) : undefined;
@@ -142,16 +143,17 @@ const showValues = () => {
   volume.valueAsNumber = Math.max(Number(volume.min), level);
   decibels.textContent = draft.volume ? `${level > 0 ? "+" : ""}${level} dB` : text("result.mute");
   volumeField.hidden = !draft.sound?.id;
-  reset.hidden = !Object.keys(draft.effectSettings).length && !draft.place;
+  reset.hidden = !Object.keys(heededSettings(draft)).length && !draft.place;
   element.hidden = styleTiles.hidden = !draft.video || !draft.sound;
 };
-// A sketch has the settings of its effect.
+// A sketch has only those settings of its effect that its take will have too.
 export const start = () => {
   const name = draft.sound && draft.description === null ? sketched(draft).heardAs || likeliest(heardOf(draft))[0] : "";
-  if (name !== shown) {
-    shown = name;
+  const declared = (effectOf(name)?.settings ?? []).filter((setting) => heeds(draft, setting.name));
+  const wanted = String([name, declared.map((setting) => setting.name)]);
+  if (wanted !== offered) {
+    [shown, offered] = [name, wanted];
     const isStyle = (setting) => setting.name === "style" && setting.kind === "choice";
-    const declared = effectOf(name)?.settings ?? [];
     const own = [
       declared.filter(isStyle).map((setting) => stylesFor(name, setting)),
       declared.filter((setting) => !isStyle(setting)).map(fieldFor),

@@ -39,6 +39,8 @@ const unfinished = () =>
   [draft, ...draft.others].flatMap(objectsOf).filter((object) => known.get(requestOf(object))?.share !== 1);
 // Return the share of the following that is done, or null if there is nothing to do.
 export const share = () => (unfinished().length ? (known.get(requestOf(unfinished()[0]))?.share ?? 0) : null);
+// Return whether there are objects, and all of them are followed.
+export const isDone = () => share() === null && rows().flatMap(objectsOf).length > 0;
 // Return a function that tells of a frame whether it is known by now where all objects are in it. Repairs show once
 // all of them are followed.
 export const knownNow = () => {
@@ -70,8 +72,9 @@ export const start = debounce(async () => {
     known.set(mine.request, state);
     listeners.forEach((work) => work());
   };
+  const forget = () => known.clear(); // as a server does that is restarted
   try {
-    await streamLines("/followings", JSON.parse(mine.request), take, mine.abort.signal);
+    await streamLines("/followings", JSON.parse(mine.request), take, mine.abort.signal, forget);
   } catch (error) {
     if (error instanceof Problem) complain("masks", error.message);
     else if (error.name !== "AbortError") reportError(error);

@@ -52,9 +52,10 @@ const showNone = () => (none.hidden = jobs.length + drafts.children.length > 0);
 const draftCard = (entry) => {
   const { video, frame } = entry.fields;
   const name = nameOfDraft(entry);
-  const picture = make("img", { alt: "", src: url.frame(video.id, frame, 160), onerror: () => picture.remove() });
+  const picture =
+    video && make("img", { alt: "", src: url.frame(video.id, frame, 160), onerror: () => picture.remove() });
   const open = makeButton(
-    { class: "job-open", onclick: () => openDraft(entry) },
+    { class: "job-open", onclick: (event) => isFirstClick(event) && openDraft(entry) },
     make("span", { class: "thumb" }, picture, make("span", { class: "badge" }, text("draft.title"))),
     make(
       "span",
@@ -63,7 +64,8 @@ const draftCard = (entry) => {
       make("span", { class: "job-facts" }, clock.format(entry.time)),
     ),
   );
-  const drop = tool("action.delete", ICONS.clear, () => {
+  const drop = tool("action.delete", ICONS.clear, (event) => {
+    if (!isFirstClick(event)) return;
     binDraft(entry);
     offer(text("jobs.deleted", { name }), () => restoreDraft(entry));
   });

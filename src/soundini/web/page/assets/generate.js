@@ -5,7 +5,7 @@ import { allowSounds } from "./audios.js";
 import { choose, choosing, watchChoosing } from "./choosing.js";
 import { toGenerate } from "./corrections.js";
 import { change, changeRows, draft, facts, openRow, rows, watch } from "./draft.js";
-import { debounce, duration, isFirstClick, make, makeButton, sentence, text } from "./dom.js";
+import { debounce, duration, isFirstClick, make, makeButton, overReload, sentence, text } from "./dom.js";
 import {
   asGenerated,
   fingerprints,
@@ -17,14 +17,15 @@ import {
   sameTake,
 } from "./generated.js";
 import { answerFor, isSilent } from "./heard.js";
-import { BUSY, cancel, find, resume, submit, watchJobs } from "./jobs.js";
+import { BUSY, cancel, downloads, find, resume, submit, watchJobs } from "./jobs.js";
 import { formOfRows, isWanted } from "./layers.js";
 import * as picker from "./picker.js";
 import * as planning from "./planning.js";
 import { goTo, playBar } from "./playback.js";
 import { complain } from "./problems.js";
+import { noteSaved } from "./shelf.js";
 import { newTakeLabel, takes } from "./takes.js";
-import { arrived } from "./uploads.js";
+import { arrived, isUnderway } from "./uploads.js";
 
 const SETTLE = 200; // milliseconds after a change, in which another may follow
 let needsWords = true;
@@ -34,6 +35,7 @@ let awaited = ""; // the job that was begun here
 let before = null;
 let isChanged = false; // whether a repair or a strength has changed since a take was asked for
 export let isStarting = false; // until the server has the job
+const wasStarting = overReload("soundini-starting", () => isStarting && !isUnderway());
 const listeners = [];
 export const watchStarting = (work) => listeners.push(work);
 
@@ -75,8 +77,9 @@ const generate = async () => {
   before = generatedFilm();
   prepareRows();
   change({ seed }, true);
-  const [from, form] = [fingerprints(), await formToGenerate()];
+  const [from, fields, form] = [fingerprints(), { ...draft }, await formToGenerate()];
   [awaited] = await submit([form], sameTake()?.label ?? newTakeLabel());
+  noteSaved(fields);
   return noteGenerated(awaited, from);
 };
 // A bar for which an instant effect was chosen keeps that.
@@ -114,6 +117,8 @@ const press = () =>
     const isThere = (await get("/clip")).state === "ready" || (await models.need());
     return isThere ? generate() : models.element.scrollIntoView({ block: "center" });
   });
+// Press again if a reload has come between the press and the job.
+export const goOn = () => wasStarting && press();
 
 const show = () => {
   const isBusy = BUSY.includes(generatedJob()?.state);
@@ -126,10 +131,10 @@ const show = () => {
   warnings.hidden = !warned.length;
   if (warnings.textContent !== warned.join("")) warnings.replaceChildren(...warned.map((one) => make("li", {}, one)));
 };
-// A repair that needs no new sample is made unasked, in place of the one before.
+// A repair that needs no new sample is made unasked, in place of the one before, unless that is to be downloaded.
 const repair = () => {
   const earlier = find(awaited);
-  if (BUSY.includes(earlier?.state) && earlier.form.seed === draft.seed) cancel(awaited);
+  if (BUSY.includes(earlier?.state) && earlier.form.seed === draft.seed && !downloads.has(awaited)) cancel(awaited);
   return attempt(generate);
 };
 /** @type {object | null} */

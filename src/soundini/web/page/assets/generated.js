@@ -10,6 +10,7 @@ const stored = () => JSON.parse(localStorage.getItem(STORE) ?? "[]");
 let made = stored(); // [fingerprint, id of the job, fingerprint without repairs and strengths]
 
 const CLOSE = 0.001; // seconds
+const SIZED = ["fire", "explosion", "thunderstorm"]; // the effects whose sites a take uses
 
 // The mix of the sounds and the part are left out: a download changes them without sampling.
 const hashOf = (rows) =>
@@ -50,15 +51,26 @@ export const isReady = (row) => row.description === null || row.material === REA
 // Return whether a row waits for the paper's method. One for which an effect was chosen shows that effect.
 export const isPlanned = (row) =>
   row.generate || (generates && row.description === null && !row.heardAs && isRecording(row.sound));
+// Return whether the result of a row depends on a setting of its effect. Of a sampled picture, only the size can be set.
+export const heeds = (row, setting) => {
+  const shown = isPlanned(row) && planOf(row)?.filter(({ place }) => place);
+  if (!shown || shown.every(({ place }) => place === "drawn")) return true;
+  return setting === "size" && (Boolean(row.description) || shown.some(({ sketch }) => SIZED.includes(sketch)));
+};
+export const heededSettings = (row) =>
+  Object.fromEntries(Object.entries(row.effectSettings).filter(([name]) => heeds(row, name)));
 // Until a sound is generated, drawn effects with the same subjects stand in for it. Words have none, nor have most pictures.
 export const sketched = (row) => {
   if (!isPlanned(row) || row.description || (row.generate && isReady(row))) return row;
   const passages = planOf(row) ?? [];
   const effects = passages.map(({ sketch }) => sketch || "none");
-  return { ...row, description: null, generate: false, heardAs: timelineOf(row, passages, effects) };
+  const heardAs = timelineOf(row, passages, effects);
+  return { ...row, description: null, generate: false, heardAs, effectSettings: heededSettings(row) };
 };
 export const asGenerated = (row) =>
-  isPlanned(row) ? { ...row, description: row.description ?? "", generate: true } : row;
+  isPlanned(row)
+    ? { ...row, description: row.description ?? "", generate: true, effectSettings: heededSettings(row) }
+    : row;
 // Return whether a row has nothing to show in a frame until it is generated.
 export const lacksSketch = (row, frame = draft.frame) =>
   isPlanned(row) && !shownFilm() && Boolean(row.description || !passageAt(row, timeOf(frame + 0.5))?.sketch);

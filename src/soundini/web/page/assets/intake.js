@@ -10,7 +10,8 @@ import { setBase } from "./layers.js";
 import { say } from "./notice.js";
 import { playEdit } from "./playback.js";
 import { complain } from "./problems.js";
-import { applyRecipe, asksOf, makeRoom, needs, readRecipe } from "./recipes.js";
+import { applyRecipe, asksOf, needs, readRecipe } from "./recipes.js";
+import { keepReplaced } from "./shelf.js";
 import { addSound, lacksSound, setSound, setVideo } from "./sources.js";
 import { tell } from "./toast.js";
 import { awaited, claim, sendAll } from "./uploads.js";
@@ -32,6 +33,7 @@ let lastTurn = Promise.resolve(); // recipes are read in turn, so that none miss
 let pictures = []; // of which the visitor has yet to say whether they are photos or masks
 
 const note = ({ fates }, file, fate) => fates.set(file.id, text(`took.${fate}`, { name: file.label, most: MOST_ROWS }));
+const putAside = ({ fates }, fields) => keepReplaced(fields) && fates.set("", text("took.shelved"));
 const isSame = async (held, file) =>
   Boolean(held?.id) &&
   held.id !== "self" &&
@@ -52,6 +54,7 @@ const takeVideo = async (arrival, file) => {
   if (arrival.number < latestVideo) return note(arrival, file, "no_video");
   latestVideo = arrival.number;
   note(arrival, file, file.facts.is_photograph ? "photo" : "video");
+  if (draft.video) putAside(arrival, draft);
   return setVideo(file);
 };
 const takeMask = (arrival, file) => {
@@ -61,6 +64,7 @@ const takeMask = (arrival, file) => {
 };
 const editFurther = (film) => {
   const onclick = () => {
+    if (draft.video) keepReplaced();
     put({ waiting: null });
     say("");
     awaited(setVideo(film));
@@ -88,15 +92,14 @@ const takeEdit = async (arrival, videos, recipeFiles, sounds) => {
   else if (clip) await takeVideo(arrival, clip);
   if (!recipe && waiting && !draft.video) arrival.asks.push(...asksOf(waiting));
   if (!recipe) return;
-  const wasShelved = fresh && !before.waiting && makeRoom(recipe, before);
   arrival.asks.push(...(await applyRecipe(recipe)));
+  putAside(arrival, before);
   const used = await Promise.all(
     sounds.map((file) => Promise.all(soundRows().map(({ sound }) => isSame(sound, file)))),
   );
   sounds.forEach((file, i) => note(arrival, file, used[i].includes(true) ? "sound" : "not_needed"));
   if (clip && !(await isSame(draft.video, clip))) note(arrival, clip, "not_needed");
   if (fresh) note(arrival, fresh, "edit");
-  if (wasShelved) arrival.fates.set("", text("took.shelved"));
   if (fresh?.facts) arrival.answers.push(editFurther(fresh));
 };
 

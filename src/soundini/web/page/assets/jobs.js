@@ -1,7 +1,7 @@
 // The visitor's edits, as the server lists them. A change in one tab refreshes all others.
 import { get, orElse, patch, post, Problem, remove, url } from "./api.js";
 import { isGenerated } from "./draft.js";
-import { duration, text } from "./dom.js";
+import { duration, overReload, text } from "./dom.js";
 import { soundName } from "./effects.js";
 
 export const BUSY = ["queued", "running"];
@@ -19,6 +19,8 @@ export let spread = false; // whether all previews of the shown frame are seen s
 export let binned = []; // those in the bin
 const binListeners = [];
 export const stopping = new Set();
+/** @type {Map<string, string>} what is downloaded of a job once it is done, by the job's id */
+export const downloads = new Map(overReload("soundini-awaited", () => [...downloads]));
 
 export const watchJobs = (work) => listeners.push(work);
 export const watchBin = (work) => binListeners.push(work);
@@ -142,11 +144,21 @@ export const phase = (job) => {
   return [text(`phase.${name ?? "loading"}`), job.share && `${percentOf(job)} %`, left].filter(Boolean).join(" · ");
 };
 
+const plain = (value) => JSON.stringify(value === undefined || value?.length === 0 ? null : value);
+// The server's form also has the fields that were left out, with their empty values.
+export const isSame = (stored, asked) =>
+  Object.keys(stored).every((name) =>
+    name === "also"
+      ? stored.also.length === asked.also.length && stored.also.every((more, i) => isSame(more, asked.also[i]))
+      : plain(stored[name]) === plain(name in asked || stored[name] ? asked[name] : stored[name]),
+  );
 // Submit one edit, or several that are shown side by side, and return their ids. Without a label, the server names them.
+// An edit that is being made already is not begun again.
 export const submit = async (forms, label = "") => {
   const asked = [];
   for (const form of forms) {
-    const job = await post("/jobs?placed=true", form);
+    const begun = jobs.find((one) => BUSY.includes(one.state) && !stopping.has(one.id) && isSame(one.form, form));
+    const job = begun ?? (await post("/jobs?placed=true", form));
     asked.unshift(label ? await patch(`/jobs/${job.id}`, { label }) : job);
   }
   const ids = asked.map(({ id }) => id); // an empty answer fails here, before it gets into the list

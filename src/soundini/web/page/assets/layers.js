@@ -5,6 +5,7 @@ import {
   change,
   draft,
   effectFields,
+  facts,
   formOf,
   isInPart,
   objectOf,
@@ -46,10 +47,10 @@ export const layerAt = (frame, layers = draft.layers) => {
 };
 
 // Set or remove the layer of a frame.
-const putLayer = (frame, layer) => {
+const putLayer = (frame, layer, track = draft.track) => {
   const others = draft.layers.filter((other) => other.frame !== frame);
   const layers = [...others, ...(layer ? [{ ...layer, frame }] : [])].sort((one, other) => one.frame - other.frame);
-  change({ layers, track: draft.track && layers.length > 0 });
+  change({ layers, track: track && layers.length > 0 });
 };
 // Add a part of the scene, a stroke or a shape. A mask that follows the motion gets a keyframe where it is painted again.
 const addItem = (frame, item) => {
@@ -57,11 +58,16 @@ const addItem = (frame, item) => {
   const isKey = draft.track && held?.frame !== frame && item.tool !== "eraser";
   const before = isKey || isWhole() ? [] : (held?.items ?? []);
   const at = draft.track || draft.layers.length > 1 ? frame : (draft.layers[0]?.frame ?? frame);
-  putLayer(at, { base: isKey ? null : (held?.base ?? null), items: [...before, item] });
+  const follows = held ? draft.track : item.tool === "brush" && !facts()?.is_photograph;
+  putLayer(at, { base: isKey ? null : (held?.base ?? null), items: [...before, item] }, follows);
 };
+// Return whether the painted mask has been carried to the frame at the playhead, so that only the server knows where it is.
+export const isCarried = () =>
+  Boolean(draft.sound) && draft.track && draft.layers.every(({ frame }) => frame !== draft.frame);
 // Return whether a stroke repairs the region. Otherwise it is painted on the mask, or begins one.
 export const isRepair = (tool) => {
-  if (draft.object || draft.layers.length) return Boolean(draft.object) || onlyParts();
+  if (draft.object || onlyParts()) return true;
+  if (draft.layers.length) return isCarried() && ["brush", "eraser"].includes(tool);
   return tool === "eraser" || (tool === "brush" && draft.description !== null);
 };
 // A repair also takes back what the other tool did in its frame.

@@ -93,7 +93,7 @@ for (const part of [
 ])
   part.start();
 for (const work of [live, spared, hearing, heard, reading, planning, following, edit, status]) work.start();
-refreshAll();
+refreshAll().then(() => [generate, download].forEach((part) => part.goOn()));
 if (dropped.size) notice.say(text("draft.dropped", { names: [...dropped].join(", ") }));
 else if (!draft.video) takeIn([]); // asks for what is still missing
 lookAfter();

@@ -28,9 +28,7 @@ import { choose, choosing, watchChoosing } from "./choosing.js";
 import * as picker from "./picker.js";
 import { passageAt } from "./plan.js";
 import { goTo } from "./playback.js";
-import { complain } from "./problems.js";
 import { isInStretch, narrowed, stretch } from "./stretch.js";
-import { awaited } from "./uploads.js";
 
 const KEPT = 12;
 const SETTLE = 700; // milliseconds after a change or a frame, in which another may follow
@@ -38,7 +36,7 @@ const COMPARED = 256; // pixels of a side at which outlines are compared
 const MOSTLY = 0.6;
 const outlines = new Map(); // by their requests
 export let isRepaired = false; // whether the next click ends the choice
-/** @type {{numbers: number[], mark: string, frame: number, picture: any, around: string[], within: string[]} | null} what was clicked, until its fate is chosen */
+/** @type {{mark: string, frame: number, picture: any, around: string[], within: string[]} | null} what was clicked, until its fate is chosen */
 export let picked = null;
 
 // Return the picture of an object in a frame, opaque inside. Null if it is not seen there.
@@ -136,7 +134,7 @@ export const pick = async (numbers) => {
   const found = mark ? { mark, picture: await outlineOf(mark, frame) } : await surfaceAt(numbers, frame);
   if (!found) return false;
   const overlaps = await overlapsOf(found, frame);
-  if (choosing && draft.frame === frame && draft.row === row) picked = { ...found, ...overlaps, numbers, frame };
+  if (choosing && draft.frame === frame && draft.row === row) picked = { ...found, ...overlaps, frame };
   return true;
 };
 // Make it the region of the bar, or correct the bar's object in this frame. Unless the bar has an object, a surface will do.
@@ -203,23 +201,19 @@ const joins = (thing) => {
   change({ repairs: [...draft.repairs.filter((one) => one.mark !== mark), { field: "add", frame, mark }] });
   release(thing);
 };
-const alone = async (thing) => {
-  const { numbers, mark, frame } = thing;
-  if (SURFACES.includes(mark))
-    change({ object: "", layers: [{ frame, base: null, items: [{ tool: "part", name: mark, frame }] }] });
-  else await take(numbers);
-  change({ repairs: draft.repairs.filter(({ field }) => field !== "add") }, true);
+const alone = (thing) => {
+  const { mark, frame } = thing;
+  const region = SURFACES.includes(mark)
+    ? { object: "", layers: [{ frame, base: null, items: [{ tool: "part", name: mark, frame }] }] }
+    : { object: mark, layers: [] };
+  change({ ...region, track: false, place: "", repairs: draft.repairs.filter(({ field }) => field !== "add") });
   release(thing);
 };
 export const adding = fate("joins", joins, text("object.joins_info"));
 export const repairs = group(
   fate("stays", stays, text("object.stays_info")),
   adding,
-  fate(
-    "alone",
-    (thing) => awaited(alone(thing).catch((error) => complain("masks", error.message))),
-    text("object.alone_info"),
-  ),
+  fate("alone", alone, text("object.alone_info")),
 );
 const sam = askingFor("sam", () => {
   finer.hidden = true;

@@ -3,8 +3,7 @@ import { get } from "./api.js";
 import { draft, isGenerated, put } from "./draft.js";
 import { text } from "./dom.js";
 import { generatedFilm } from "./generated.js";
-import { restoreForm } from "./restoring.js";
-import { shelve } from "./shelf.js";
+import { takeForm } from "./restoring.js";
 
 const FILES = ["video", "sound", "mask"];
 
@@ -26,12 +25,9 @@ export const asksOf = ({ form, left_out: missing, names }) => {
   const settings = missing.filter((name) => !FILES.includes(name) && name !== "also");
   return settings.length ? [...asks, text("missing.settings", { names: settings.join(", ") })] : asks;
 };
-// Put the edit of another video aside, before a recipe replaces it, and return whether there was one.
-export const makeRoom = ({ form }, before) =>
-  before.video?.id !== form.video && [before, ...before.others].some(({ sound }) => sound) && shelve(before);
 // Make it the draft, and return what has to be asked for.
 export const applyRecipe = async (recipe) => {
-  await restoreForm(recipe.form, null);
+  await takeForm(recipe.form, null);
   if (["video", "sound", "also"].some((name) => recipe.left_out.includes(name))) put({ waiting: recipe.id });
   return asksOf(recipe);
 };

@@ -1,7 +1,19 @@
 // Choose where the open bar acts: on an object, on a part of the scene, or where it is painted, and repair that region.
 // Meanwhile no edit is shown.
 import { change, draft, facts, marksOf, watch } from "./draft.js";
-import { debounce, icon, ICONS, make, makeButton, makeTool, penOf, sentence, targetOf, text } from "./dom.js";
+import {
+  debounce,
+  icon,
+  ICONS,
+  isFirstClick,
+  make,
+  makeButton,
+  makeTool,
+  penOf,
+  sentence,
+  targetOf,
+  text,
+} from "./dom.js";
 import { choose, choosing, watchChoosing } from "./choosing.js";
 import { isRefined, mattes } from "./edit.js";
 import * as following from "./following.js";
@@ -12,6 +24,7 @@ import {
   addStroke,
   clear,
   dropPart,
+  isCarried,
   isRepair,
   isWanted,
   isWhole,
@@ -66,12 +79,12 @@ const size = make("input", {
   "aria-label": text("paint.size"),
   title: text("paint.size"),
 });
-// Remove the repairs or the correction in this frame, or else everything.
-const clearButton = toolButton("clear", () => {
+// Remove the repairs or the correction in this frame, or else the region.
+const clearButton = toolButton("clear", (event) => {
+  if (!isFirstClick(event)) return;
   const repairs = draft.repairs.filter(({ frame }) => frame !== draft.frame);
   const others = marksOf(draft).filter((mark, i) => !i || mark.frame !== draft.frame);
   if (repairs.length < draft.repairs.length) change({ repairs });
-  else if (!draft.object && !draft.layers.length) change({ repairs: [] });
   else if (!draft.object) clear(draft.frame);
   else change({ object: others.length < marksOf(draft).length ? others.map((mark) => mark.text).join(";") : "" });
 });
@@ -173,7 +186,7 @@ const look = async () => {
   const isAutomatic = !draft.object && !draft.layers.length;
   const isFine = onlyParts() && !isWhole() && mattes === "fine"; // the parts that the page knows are the quick ones
   const isWished = choosing || (lacksSketch(draft) && isRefined());
-  const isAsked = isWanted(draft) && (draft.repairs.length || (isWished && (isAutomatic || isFine)));
+  const isAsked = isWanted(draft) && (draft.repairs.length || (isWished && (isAutomatic || isFine || isCarried())));
   setLooking(isShaded() && !found);
   const picture = isShaded() && (await (isAsked ? objects.regionAt : objects.pictureAt)(draft.frame, signal));
   if (signal.aborted) return;
@@ -350,12 +363,12 @@ const showTools = () => {
   for (const [name, toolsButton] of tools) toolsButton.setAttribute("aria-pressed", String(name === tool));
   screen.classList.toggle("is-painting", choosing && tool !== "choose");
   size.hidden = !paints();
-  clearButton.disabled = !layer && !draft.object && !draft.repairs.length;
+  clearButton.disabled = !layer && !draft.object && draft.repairs.every(({ frame }) => frame !== draft.frame);
   follow.setAttribute("aria-pressed", String(draft.track));
   whole.setAttribute("aria-pressed", String(isWhole()));
   whole.hidden = Boolean(objects.picked);
   follow.hidden = !layer || onlyParts();
-  button.classList.toggle("is-set", !clearButton.disabled);
+  button.classList.toggle("is-set", !clearButton.disabled || draft.repairs.length > 0);
   objects.fates.hidden = !isOutlined || !draft.object || Boolean(draft.sound) || objects.isRepaired || Boolean(notice);
   const names = namesIn(layer);
   if (chosen.dataset.names !== String(names)) chosen.replaceChildren(...names.map(chip));

@@ -9,25 +9,31 @@ import { noteGenerated } from "./generated.js";
 import { jobs, submit } from "./jobs.js";
 import { say, sayWrong } from "./notice.js";
 import { playEdit } from "./playback.js";
-import { shelve } from "./shelf.js";
-import { offer, withdraw } from "./toast.js";
+import { keepReplaced, noteSaved, shelve } from "./shelf.js";
+import { offer, tell, withdraw } from "./toast.js";
 import { claim } from "./uploads.js";
 
 const jobFor = (form) => jobs.find((job) => JSON.stringify(job.form) === JSON.stringify(form));
 /**
- * Where the form lacks its video or its first sound, that of the draft stays.
+ * Make a form the draft, and return the draft before. Where the form lacks its video or its first sound, that of the draft stays.
  * @param {AbortSignal | null} signal
  */
-export const restoreForm = async (form, signal = claim("video", "sound")) => {
+export const takeForm = async (form, signal) => {
   const video = form.video ? await get(`/files/${form.video}`, signal) : null;
   await loadTimes(video);
   const fields = fieldsOf(form, video);
   const labels = { self: text("sound.own_label"), "": NO_SOUND.label };
   for (const { sound } of [fields, ...fields.others])
     if (sound) sound.label = labels[sound.id] ?? (await get(`/files/${sound.id}`, signal)).label;
+  const before = { ...draft };
   change({ ...fields, video: video ?? draft.video, sound: fields.sound ?? draft.sound, waiting: null });
+  noteSaved();
   const made = isGenerated(form) && jobFor(form);
   if (made && made.scope === "all") noteGenerated(made.id);
+  return before;
+};
+export const restoreForm = async (form, signal = claim("video", "sound")) => {
+  if (keepReplaced(await takeForm(form, signal))) tell(text("took.shelved"));
 };
 
 export const takeExample = async (name) => {
@@ -64,7 +70,7 @@ export const openDraft = async ({ fields }) => {
   shelve();
   replaceDraft(fields);
   await lookAfter();
-  if (!draft.video) sayWrong(text("draft.gone", { name: fields.video.label }));
+  if (fields.video && !draft.video) sayWrong(text("draft.gone", { name: fields.video.label }));
 };
 
 const isGone = async (file) =>

@@ -21,9 +21,9 @@ export const nameOfDraft = ({ fields }) => {
     .map(
       ({ description, heardAs, sound }) => description || (/^\w+$/.test(heardAs) ? soundName(heardAs) : sound.label),
     );
-  return [bars.join(" + "), fields.video.label].filter(Boolean).join(" · ");
+  return [bars.join(" + "), fields.video?.label].filter(Boolean).join(" · ");
 };
-const contentOf = (fields) => JSON.stringify({ ...fields, frame: 0 });
+const contentOf = (fields) => JSON.stringify({ ...fields, frame: 0, waiting: null });
 const store = (all) => {
   try {
     localStorage.setItem(STORE, JSON.stringify(all));
@@ -35,8 +35,14 @@ const store = (all) => {
 };
 const keep = (entry) =>
   store([entry, ...entries().filter(({ fields }) => contentOf(fields) !== contentOf(entry.fields))]);
-// Keep a draft that has a video, by default the current one, and return whether it is kept.
-export const shelve = (fields = draft) => Boolean(fields.video) && keep({ time: Date.now(), fields });
+const hasWork = (fields) => [fields, ...fields.others].some((row) => row.sound || row.object || row.layers.length);
+// Keep a draft unless it is empty, by default the current one, and return whether it is kept.
+export const shelve = (fields = draft) =>
+  (Boolean(fields.video) || hasWork(fields)) && keep({ time: Date.now(), fields });
+const saved = new Set(); // the drafts that a take, a recipe or an example brings back as they are
+export const noteSaved = (fields = draft) => saved.add(contentOf(fields));
+// Keep a draft that something else replaces, unless nothing of it would be lost. Return whether it is kept.
+export const keepReplaced = (fields = draft) => hasWork(fields) && !saved.has(contentOf(fields)) && shelve(fields);
 export const binDraft = (entry) => keep({ ...entry, binned: Date.now() });
 export const restoreDraft = ({ time, fields }) => keep({ time, fields });
 export const forgetBinnedDrafts = () => store(shelved());

@@ -40,7 +40,7 @@ const keptChoice = ({ sound, heardAs, effectSettings, place, description, materi
 };
 // Give the open row another sound. `joined` is as in `change`.
 export const setSound = ({ id, label }, joined = false) => {
-  change({ sound: { id, label }, ...NEW_SOUND, ...keptChoice() }, joined);
+  change({ sound: { id, label }, volume: 1, ...NEW_SOUND, ...keptChoice() }, joined);
   return placeBar(draft.row);
 };
 export const addSound = (file) => {

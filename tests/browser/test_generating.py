@@ -157,7 +157,7 @@ def test_a_take_forms_in_the_video_and_another_waits_behind_it(
     visitor.click("Effect")
     visitor.take("rain")
     takes.first.click()
-    page.locator(".drafts").get_by_text("+ rain").wait_for()
+    page.locator(".drafts").get_by_text("rain + fire.wav").wait_for()
 
     visitor.set()
     page.reload()

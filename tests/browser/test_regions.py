@@ -435,8 +435,7 @@ def test_an_object_shows_its_effect_after_the_server_was_restarted(visit, server
     visitor.until(is_gold)
     assert server.stop() == 0
     server.start()
-    with page.expect_response("**/plays?*") as played:
+    with page.expect_response("**/plays?*"):
         page.get_by_role("slider", name="Amount", exact=True).fill("0.95")
-    played.value.finished()
     visitor.drawn()
     visitor.until(is_gold)

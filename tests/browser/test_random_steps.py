@@ -84,13 +84,15 @@ class Wanderer:
 
     def take_example(self):
         self.press(".example:enabled")
+        if self.is_on_tour:
+            self.visitor.until(f"{DRAFT}.video")
 
     def pick(self):
         self.press(".card")
         self.choose_tile()
 
     def choose_tile(self):
-        value, kind = self.random.choice(CHOICES)
+        value, kind = CHOICES[0] if self.is_on_tour else self.random.choice(CHOICES)
         self.press(f".picker .tile[data-kind={kind}][value={value}]")
 
     def add_bar(self):

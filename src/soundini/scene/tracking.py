@@ -64,7 +64,7 @@ def _motion_of(mask: np.ndarray, here: np.ndarray, there: np.ndarray) -> np.ndar
     _, nearest = cv2.distanceTransformWithLabels(
         (core == 0).view(np.uint8), cv2.DIST_L2, 3, labelType=cv2.DIST_LABEL_PIXEL
     )
-    return motion[core > 0][nearest - 1]
+    return motion[core > 0][nearest.astype(np.intp) - 1]
 
 
 def track_masks(

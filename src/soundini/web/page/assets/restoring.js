@@ -11,7 +11,7 @@ import { say, sayWrong } from "./notice.js";
 import { playEdit } from "./playback.js";
 import { keepReplaced, noteSaved, shelve } from "./shelf.js";
 import { offer, tell, withdraw } from "./toast.js";
-import { claim } from "./uploads.js";
+import { awaited, claim } from "./uploads.js";
 
 const jobFor = (form) => jobs.find((job) => JSON.stringify(job.form) === JSON.stringify(form));
 /**
@@ -32,8 +32,10 @@ export const takeForm = async (form, signal) => {
   if (made && made.scope === "all") noteGenerated(made.id);
   return before;
 };
-export const restoreForm = async (form, signal = claim("video", "sound")) => {
-  if (keepReplaced(await takeForm(form, signal))) tell(text("took.shelved"));
+export const restoreForm = (form, signal = claim("video", "sound")) => {
+  const work = takeForm(form, signal).then((before) => keepReplaced(before) && tell(text("took.shelved")));
+  awaited(work.catch(() => {})); // the caller reports what is wrong
+  return work;
 };
 
 export const takeExample = async (name) => {

@@ -140,6 +140,7 @@ class FootageReader:
         is_still: whether all frames show the same image.
         footage: the result of an earlier analysis, if there is one.
         stored: caches the footage for other readers.
+        video: the file that is decoded, if there is one.
     """
 
     def __init__(
@@ -151,6 +152,7 @@ class FootageReader:
         is_still: bool = False,
         footage: Footage | None = None,
         stored: _StoredPart | None = None,
+        video: Path | None = None,
     ) -> None:
         self._decode = decode
         self._pixel_aspect = pixel_aspect
@@ -158,6 +160,7 @@ class FootageReader:
         self._mattes = mattes
         self._stored = stored
         self.footage = footage
+        self.video = video
 
     @property
     def mattes(self) -> MatteSource:
@@ -234,6 +237,7 @@ def footage_reader(
         is_still=info.is_photograph,
         footage=known,
         stored=None if info.is_photograph else _StoredPart(clip, info, (first, stop)),
+        video=info.path,
     )
 
 

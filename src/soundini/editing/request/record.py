@@ -140,7 +140,7 @@ class Record(BaseModel):
 
     def unpack_masks(self, request: EditRequest) -> EditRequest:
         """Write embedded masks whose files are missing, and return the request with their new paths."""
-        if all(file.exists() for file in request.mask.files):
+        if all(file.exists() for each in request.per_sound for file in each.mask.files):
             return request
         carried = self.masks
 
@@ -154,7 +154,9 @@ class Record(BaseModel):
                 write_atomically(copy, carried[sha256])
             return str(copy)
 
-        return request.model_copy(update={"mask": request.mask.with_paths(unpacked)})
+        also = (x.model_copy(update={"mask": x.mask.with_paths(unpacked)}) for x in request.also)
+        mask = request.mask.with_paths(unpacked)
+        return request.model_copy(update={"mask": mask, "also": tuple(also)})
 
 
 def read_request(path: Path) -> dict[str, Any]:

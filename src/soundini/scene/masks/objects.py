@@ -214,7 +214,9 @@ def _follow_shots(
         images = partial(reader.scenes, READ_SIDE, rows)
         marked = [replace(prompt, frame=min(prompt.frame, len(rows) - 1)) for prompt in marked]
         needed = range(edited[0], edited[-1] + 1) if shot.idle else None
-        work = follow(images, marked, parser, network, partial(begun, rows), needed=needed)
+        work = follow(
+            images, marked, parser, network, partial(begun, rows), needed=needed, video=reader.video
+        )
         found[shot] = yield from map_events(work, lambda n, done=done: report(done + n))
         done += len(rows)
     return FollowedObjects(footage, found)

@@ -189,6 +189,7 @@ def follow(
     *,
     is_quick: bool = False,
     needed: range | None = None,
+    video: Path | None = None,
 ) -> Generator[int, None, Followed]:
     """Track an object forwards and backwards from the first positive prompt, and yield the number of frames done.
 
@@ -203,6 +204,7 @@ def follow(
         ground: the parser's ground probability in the prompted frame. If given, the ground is tracked instead of an object.
         is_quick: see :class:`NetworkSeeker`.
         needed: the frames whose mattes are needed, by default all. Tracking stops once they are done.
+        video: the file of the frames, with which the stored mattes are forgotten.
     """
     start = next((prompt.frame for prompt in prompts if prompt.adds), None)
     if start is None:
@@ -221,7 +223,7 @@ def follow(
             digest.update(repr(image.shape).encode() + image.tobytes())
         count += 1
         yield 0
-    folder, uncorrected = (store.use(digest.hexdigest()[:32]) for digest in digests)
+    folder, uncorrected = (store.use(store.object_key(video, x.hexdigest())) for x in digests)
     followed = Followed(folder)
     if (folder / "done").is_file() and len(followed.stored()) < count:
         store.delete(folder)

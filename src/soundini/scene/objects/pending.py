@@ -121,7 +121,7 @@ def follow_later(
     images, parser = partial(reader.scenes, READ_SIDE, rows), footage.mattes.parser
     prompts = [replace(prompt, frame=min(prompt.frame, len(rows) - 1)) for prompt in prompts]
     work = partial(follow, images, prompts, parser, network, ground=ground, is_quick=is_quick)
-    return PendingObject(work, network, len(rows))
+    return PendingObject(partial(work, video=reader.video), network, len(rows))
 
 
 @dataclass(frozen=True, eq=False)

@@ -9,17 +9,15 @@ from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
-from itertools import count
 
 import cv2
 import numpy as np
 
 from soundini.base.pixels import blur, box_above, decontaminate, grey, scale, smoothstep
 from soundini.base.resize import fit_within
-from soundini.base.threads import spare_threads, worker_pool
 from soundini.config.recipe import Recipe
 from soundini.rendering.compositing.film import in_tones, keeps_tones
-from soundini.rendering.compositing.stream import Frame, Stream, in_order
+from soundini.rendering.compositing.stream import Frame, Stream, in_spare_threads
 from soundini.rendering.cues.sheet import Cues
 from soundini.scene.footage import Seen
 from soundini.scene.stage import MIN_VISIBLE_OPACITY, Stage
@@ -156,14 +154,9 @@ def composited(
             edited = frame.overlay.lay_over(edited, frame.source)
         return replace(frame, edited=edited).hiding_more(item.hidden, front)
 
-    rows, threads = count(), spare_threads()
-    with worker_pool(threads) as pool:
-        begin = partial(pool.submit, finish) if threads else finish
-        items = (
-            begin(item, waiting.popleft(), next(rows)) if isinstance(item, Frame) else item
-            for item in edit(unfaded())
-        )
-        yield from in_order(items, threads)
+    return in_spare_threads(
+        edit(unfaded()), lambda x, row: partial(finish, x, waiting.popleft(), row)
+    )
 
 
 def _unfaded(frame: Frame) -> Frame:

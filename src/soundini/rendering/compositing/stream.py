@@ -10,12 +10,13 @@ from collections.abc import Callable, Generator, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 from functools import reduce
-from itertools import chain
+from itertools import chain, count
+from operator import call
 
 import numpy as np
 
 from soundini.base.memory import return_memory
-from soundini.base.threads import one_thread
+from soundini.base.threads import one_thread, spare_threads, worker_pool
 from soundini.events import EditEvent
 from soundini.kit.order import Work
 from soundini.scene.footage import Seen
@@ -138,6 +139,15 @@ def in_order(items: Iterator[Future[Frame] | Frame | EditEvent], max_waiting: in
         while waiting and (item is None or len(waiting) > max_waiting or is_ready(waiting[0])):
             first = waiting.popleft()
             yield first if isinstance(first, Frame) else first.result()
+
+
+def in_spare_threads(stream: Stream, begin: Callable[[Frame, int], Callable[[], Frame]]) -> Stream:
+    """Edit frames like :func:`edit_in_threads`, but hold none back while the stream samples. This uses only spare threads."""
+    rows, threads = count(), spare_threads()
+    with worker_pool(threads) as pool:
+        finish = pool.submit if threads else call
+        items = (finish(begin(x, next(rows))) if isinstance(x, Frame) else x for x in stream)
+        yield from in_order(items, threads)
 
 
 def edit_in_threads(

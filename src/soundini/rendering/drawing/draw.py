@@ -26,7 +26,13 @@ from soundini.kit.order import HIGHEST, WorkGroup, draw_in_order
 from soundini.kit.scene import Moment
 from soundini.kit.thing import Thing
 from soundini.rendering.compositing.compositor import Compositor, EditLayer, Staged
-from soundini.rendering.compositing.stream import Drawn, Frame, Stream, edit_in_threads
+from soundini.rendering.compositing.stream import (
+    Drawn,
+    Frame,
+    Stream,
+    edit_in_threads,
+    in_spare_threads,
+)
 from soundini.rendering.cues.sheet import Cues
 from soundini.rendering.drawing.flash_guard import FlashGuard
 from soundini.rendering.placement.placement import Placements
@@ -120,12 +126,7 @@ class Drawing:
             mask = np.full_like(frame.mask, frame.mask.any()) if everywhere else frame.mask
             return replace(frame.passed_on(mask), front=frame.front, overlay=frame.overlay)
 
-        # No thread draws ahead, because the frames are being sampled meanwhile.
-        rows = count()
-        drawn = (
-            self._prepare(cues, as_source(each), next(rows))() if isinstance(each, Frame) else each
-            for each in stream
-        )
+        drawn = in_spare_threads(stream, lambda x, row: self._prepare(cues, as_source(x), row))
         for item in self._limit_flashes(drawn, cues) if self.recipe.effect.limit_flashes else drawn:
             if isinstance(item, Frame):
                 item = replace(waiting.popleft(), edited=item.edited)

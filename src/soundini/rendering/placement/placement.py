@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from itertools import islice
+from threading import Lock
 from typing import Any
 
 import numpy as np
@@ -90,6 +91,7 @@ class Placement:
     _sites: dict[tuple[Effect, int], list[Site]] = field(default_factory=dict, init=False)
     _vantages: dict[float, Vantage] = field(default_factory=dict, init=False)
     _planes: dict[tuple[Facing, str], _Planes] = field(default_factory=dict, init=False)
+    _tracking: Lock = field(default_factory=Lock, init=False)
 
     @property
     def frames(self) -> range:
@@ -270,10 +272,11 @@ class Placement:
     def find_plane(self, look: Look, frame: int) -> np.ndarray:
         """Return the homography from (x, y, 1), in fractions of a frame that has a mask, to tiles on a look's plane."""
         key, index = (self.choose_facing(look), self.staging(look).part), self.frames.index(frame)
-        if key not in self._planes:
-            self._planes[key] = [], self._track_plane(*key)
-        planes, later = self._planes[key]
-        planes += islice(later, max(0, index + 1 - len(planes)))
+        with self._tracking:  # one window is composited while the next is prepared
+            if key not in self._planes:
+                self._planes[key] = [], self._track_plane(*key)
+            planes, later = self._planes[key]
+            planes += islice(later, max(0, index + 1 - len(planes)))
         return planes[index].homography @ np.diag([self.shot.frame_aspect, 1, 1])
 
     def _track_plane(self, facing: Facing, part: str) -> Iterator[TiledPlane]:

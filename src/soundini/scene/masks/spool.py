@@ -4,6 +4,7 @@ import tempfile
 import weakref
 import zlib
 from collections.abc import Iterable, Iterator
+from threading import Lock
 
 import numpy as np
 
@@ -13,7 +14,8 @@ from soundini.base.boxes import Box, bounds
 class MaskSpool:
     """A list of masks, ``[H, W]`` in [0, 1], which are compressed on disk.
 
-    Levels are rounded to 1/255, and 0 stays 0. A mask that is repeated for successive frames is stored once.
+    Levels are rounded to 1/255, and 0 stays 0. A mask that is repeated for successive frames is stored once. Several
+    threads may read at once.
 
     Attributes:
         bounds: the bounding box of each mask, or None if the mask is empty.
@@ -22,6 +24,7 @@ class MaskSpool:
     def __init__(self, masks: Iterable[np.ndarray] = ()) -> None:
         self._file = tempfile.TemporaryFile()  # noqa: SIM115 -- lives as long as the spool
         weakref.finalize(self, self._file.close)
+        self._reading = Lock()
         self._spans: list[tuple[int, int]] = []
         self._last_added: np.ndarray | None = None
         self._last_read = (-1, 0), np.empty(0)
@@ -50,12 +53,14 @@ class MaskSpool:
 
     def __getitem__(self, frame: int) -> np.ndarray:
         span = self._spans[frame]
-        if span != self._last_read[0]:
-            assert self._last_added is not None
-            self._file.seek(span[0])
-            levels = np.frombuffer(zlib.decompress(self._file.read(span[1])), np.uint8)
-            self._last_read = span, levels.reshape(self._last_added.shape).astype(np.float32) / 255
-        return self._last_read[1]
+        with self._reading:
+            if span != self._last_read[0]:
+                assert self._last_added is not None
+                self._file.seek(span[0])
+                levels = np.frombuffer(zlib.decompress(self._file.read(span[1])), np.uint8)
+                mask = levels.reshape(self._last_added.shape).astype(np.float32) / 255
+                self._last_read = span, mask
+            return self._last_read[1]
 
     def close(self) -> None:
         """Free the disk space now, without waiting for garbage collection."""

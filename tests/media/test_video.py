@@ -210,7 +210,7 @@ def test_a_missing_index_and_an_unknown_codec(tmp_path):
         Video(tmp_path / "odd.mp4")
 
 
-def test_corrupt_pictures_say_where(tmp_path):
+def test_corrupt_pictures_are_concealed_unless_they_last_to_the_end(tmp_path):
     path = make.write_video(tmp_path / "a.mp4", 40, options={"crf": "12", "g": "10"})
     data = bytearray(path.read_bytes())
     begin = data.index(b"mdat") + 4
@@ -218,8 +218,16 @@ def test_corrupt_pictures_say_where(tmp_path):
     middle = (begin + end) // 2
     data[middle : middle + 3000] = np.random.default_rng(0).bytes(3000)
     (tmp_path / "bad.mp4").write_bytes(bytes(data))
+    with Video(tmp_path / "bad.mp4") as video:
+        frames = list(video.frames())
+        assert [frame.time for frame in frames] == list(video.times())
+        assert video.concealed
+        assert all(0.5 < time < 1.25 for time in video.concealed)
+        assert np.array_equal(next(video.frames(35)).rgb, frames[35].rgb)
+    data[middle : end - 4] = bytes(end - 4 - middle)
+    (tmp_path / "worse.mp4").write_bytes(bytes(data))
     with pytest.raises(MediaError, match=r"decoding failed at frame \d+ "):
-        read(tmp_path / "bad.mp4")
+        read(tmp_path / "worse.mp4")
 
 
 def test_files_close(tmp_path):

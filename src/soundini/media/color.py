@@ -27,6 +27,8 @@ HLG = 18
 _HDR_TRANSFERS = {14: "BT.2020", 15: "BT.2020", PQ: "PQ (SMPTE 2084)", HLG: "HLG (ARIB STD-B67)"}
 BT2020 = 9
 """Code of the BT.2020 primaries, and also of its YUV matrix with non-constant luminance."""
+P3 = (11, 12)
+"""Codes of the primaries of DCI-P3 and Display P3."""
 
 COMMON_PIXEL_FORMAT = "yuv420p"
 """The pixel format that every player supports."""
@@ -99,7 +101,7 @@ class ColorTags:
 
 
 SDR = ColorTags(LIMITED_RANGE, BT709, BT709, BT709)
-"""The tags of standard dynamic range. Converted HDR video and transparent layers are written with them."""
+"""The tags of standard dynamic range. Converted HDR video and most transparent layers are written with them."""
 
 
 class ColorConverter:

@@ -21,6 +21,7 @@ import soxr
 from av.audio.frame import AudioFrame
 from av.audio.stream import AudioStream
 from av.container import InputContainer
+from av.stream import Stream
 
 from soundini.errors import MediaError, Option
 from soundini.media.broken import MAX_STEP_BACK_SECONDS, joined_error
@@ -28,7 +29,7 @@ from soundini.media.containers import is_cut_off
 from soundini.media.file_cache import once_per_file
 from soundini.media.limits import MAX_SAMPLE_RATE, IdleTimeout
 from soundini.media.opening import contents_of, is_default, open_input, reason
-from soundini.media.pyav import as_fraction, packets_of
+from soundini.media.pyav import as_fraction, packets_of, printable
 from soundini.media.video_info import read_info
 
 AUDIBLE_PEAK = 10 ** (-80 / 20)
@@ -198,7 +199,15 @@ def describe_tracks(path: Path) -> str:
         return ", ".join(f"{number} ({_track_details(track)})" for number, track in tracks)
 
 
-def track_title(track: AudioStream) -> str:
+def track_tags(track: Stream, *, is_only_track: bool) -> dict[str, str]:
+    """Return only the metadata that a viewer needs to choose a track, because a name can identify a person or a device."""
+    names = ("language",) if is_only_track else ("language", "handler_name")
+    tags = {name: value for name, value in track.metadata.items() if name in names}
+    title = "" if is_only_track else _track_title(track)
+    return {**tags, "title": title} if title else tags
+
+
+def _track_title(track: Stream) -> str:
     """Return the title of a track, or an empty string. FFmpeg calls it ``name`` when it reads MP4."""
     return track.metadata.get("title") or track.metadata.get("name", "")
 
@@ -209,10 +218,10 @@ def _track_details(track: AudioStream) -> str:
     details = (
         "unknown codec" if context is None else f"{context.name}, {context.layout.name}",
         "" if language == "und" else language[:16],
-        track_title(track)[:40],
+        _track_title(track)[:40],
         "default" if is_default(track) else "",
     )
-    return ", ".join(filter(None, details))
+    return printable(", ".join(filter(None, details)))
 
 
 def _is_audible(path: Path, index: int) -> bool:

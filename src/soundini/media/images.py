@@ -7,6 +7,7 @@ import re
 import warnings
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from fractions import Fraction
 from importlib.util import find_spec
 from pathlib import Path
 
@@ -18,7 +19,7 @@ from soundini.errors import MediaError
 from soundini.media.containers import boxes, read_at
 from soundini.media.limits import check_largest_size
 from soundini.media.opening import contents_of, find_video, open_input
-from soundini.media.pyav import frames_of
+from soundini.media.pyav import frames_of, shown_delay
 
 _FORMATS = ("PNG", "JPEG", "BMP", "TIFF", "WEBP", "GIF", "PPM", "JPEG2000", "AVIF")
 """Formats that Pillow may try. Some of its others, such as PostScript, start programs."""
@@ -66,9 +67,8 @@ def open_image(path: Path) -> Iterator[Image.Image]:
 
 
 def duration_ms(image: Image.Image) -> float:
-    """Return how long browsers show the current frame of an animation. They replace 10 ms or less by 100 ms."""
-    stated = float(image.info.get("duration", 0))
-    return stated if stated > 10 else 100.0
+    """Return how long browsers show the current frame of an animation."""
+    return float(1000 * shown_delay(Fraction(image.info.get("duration", 0)) / 1000))
 
 
 def is_raw(path: Path) -> bool:

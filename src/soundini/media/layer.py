@@ -8,6 +8,7 @@ import re
 import secrets
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
+from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 from typing import cast
@@ -33,7 +34,7 @@ from soundini.base.files import (
     writing,
 )
 from soundini.errors import MediaError, Message
-from soundini.media.color import SDR, ColorTags, frame_of
+from soundini.media.color import P3, SDR, ColorTags, frame_of
 from soundini.media.png_folders import (
     PNG_NAME,
     check_folder,
@@ -265,6 +266,8 @@ def _writing_video(
 ) -> Iterator[_WriteRgba]:
     container_format, codec, pixels, options = _VIDEO_FORMATS[path.suffix.lower()]
     rate = like.nominal_rate
+    # Frames in P3 are not converted, so the layer's images are in P3 too.
+    tags = replace(like.color, space=0).for_yuv() if like.color.primaries in P3 else SDR
     time_base = Fraction(like.time_base)
     durations: dict[int, int] = {}
 
@@ -277,8 +280,8 @@ def _writing_video(
             dst_color_range=ColorRange.MPEG,
             interpolation=Interpolation.BICUBIC | Interpolation.ACCURATE_RND,
         )
-        colours.color_primaries = SDR.primaries
-        colours.color_trc = SDR.transfer  # ProRes stores them in each frame
+        colours.color_primaries = tags.primaries
+        colours.color_trc = tags.transfer  # ProRes stores them in each frame
         alpha = rgba[..., 3]
         # WebM encodes alpha as the luma of a second, grey video.
         grey = np.full([(side + 1) // 2 for side in alpha.shape], 128, np.uint8)
@@ -306,7 +309,7 @@ def _writing_video(
             timecode_of(like, start, "00:00:00:00") | ({"comment": comment} if comment else {})
         )
         stream = cast("VideoStream", container.add_stream(codec, rate=rate, options=options))
-        configure_encoder(stream.codec_context, like, pixels, SDR)
+        configure_encoder(stream.codec_context, like, pixels, tags)
         stream.time_base = time_base
         alpha_encoder = None
         if container_format == "webm":

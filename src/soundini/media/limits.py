@@ -5,7 +5,7 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
-from soundini.errors import ConfigError, MediaError, Message
+from soundini.errors import ConfigError, MediaError, Message, Option
 
 MIN_SIDE = 16
 """Minimum width and height of a video, in pixels."""
@@ -61,6 +61,21 @@ SOUND_SECONDS = Limit("SOUNDINI_MAX_SOUND_SECONDS", 3600, "seconds")
 """Maximum duration of a sound and of the edited part of a video, which are both in memory."""
 IDLE_SECONDS = Limit("SOUNDINI_MAX_IDLE_SECONDS", 60, "seconds")
 """Maximum CPU time spent reading a file without decoding a frame or a sample."""
+
+
+def check_part_length(path: Path, seconds: float) -> None:
+    """Refuse to edit a range of a video whose sound would not fit into memory."""
+    if seconds > SOUND_SECONDS.value:
+        raise MediaError(
+            "{file}: the part to edit lasts {seconds:.0f} s, more than the limit of {most:g} seconds; choose a shorter one "
+            "with {start} and {end}, or raise the limit with {variable}",
+            file=path,
+            seconds=seconds,
+            most=SOUND_SECONDS.value,
+            start=Option("start"),
+            end=Option("end"),
+            variable=SOUND_SECONDS.variable,
+        )
 
 
 def check_frame_number(path: Path, number: int) -> None:

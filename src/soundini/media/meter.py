@@ -21,6 +21,7 @@ around a single bang would be at full level."""
 _OFFSET_SECONDS = 1.0
 """Window of the sliding median that estimates the DC offset. A median follows steps at once, and ignores sound above 20 Hz."""
 _CHUNK = 4096  # windows whose medians are computed at once
+_BATCH_SAMPLES = 128 * HOP  # samples whose statistics are computed at once
 _MIN_OFFSET = 4e-3
 """Offsets below this fraction of the peak are not removed."""
 _PUNCH_SECONDS = 0.035
@@ -58,26 +59,36 @@ class LevelMeter:
     def __init__(self, sample_rate: int) -> None:
         self.sample_rate = sample_rate
         self._count = 0
-        self._leftover: np.ndarray | None = None
+        self._waiting: list[np.ndarray] = []
+        self._waiting_count = 0
         self._parts: list[np.ndarray] = []
 
     def add(self, samples: np.ndarray) -> None:
         """Add samples, ``float32 [C, n]``. The number of channels may change at any time."""
         self._count += samples.shape[1]
-        if self._leftover is not None and len(self._leftover) != len(samples):
-            self._parts.append(_statistics(self._leftover[:, None]))
-            self._leftover = None
-        if self._leftover is not None:
-            samples = np.concatenate([self._leftover, samples], 1)
-        hop_end = samples.shape[1] // HOP * HOP
-        if hop_end:
-            self._parts.append(_statistics(samples[:, :hop_end].reshape(len(samples), -1, HOP)))
-        self._leftover = samples[:, hop_end:]
+        if self._waiting and len(self._waiting[0]) != len(samples):
+            self._reduce_waiting()
+        while samples.shape[1]:
+            room = _BATCH_SAMPLES - self._waiting_count
+            self._waiting.append(samples[:, :room])
+            self._waiting_count += min(room, samples.shape[1])
+            samples = samples[:, room:]
+            if self._waiting_count == _BATCH_SAMPLES:
+                self._reduce_waiting()
+
+    def _reduce_waiting(self) -> None:
+        """Replace the waiting samples by their statistics. The last hop may be short."""
+        samples = np.concatenate(self._waiting, 1)
+        whole, rest = np.split(samples, [samples.shape[1] // HOP * HOP], 1)
+        self._parts += _statistics(whole.reshape(len(whole), -1, HOP)), _statistics(rest[:, None])
+        self._waiting, self._waiting_count = [], 0
 
     def hops(self) -> HopStatistics:
-        last = [] if self._leftover is None else [_statistics(self._leftover[:, None])]
-        parts = [np.zeros((4, 0, 2)), *self._parts, *last]
-        return HopStatistics(np.concatenate(parts, 1), self.sample_rate)
+        """Return the statistics of all samples. No more may be added."""
+        if self._waiting:
+            self._reduce_waiting()
+        self._parts = [np.concatenate([np.zeros((4, 0, 2)), *self._parts], 1)]
+        return HopStatistics(self._parts[0], self.sample_rate)
 
     def level(self) -> Level:
         hops = self.hops()

@@ -1,4 +1,4 @@
-"""Tell the user which parts of an input video the output drops or converts, such as subtitles or HDR."""
+"""Tell the user which parts of an input video the output drops or converts, such as a cover or HDR."""
 
 from collections.abc import Iterator
 from fractions import Fraction
@@ -9,6 +9,7 @@ from av.video.format import VideoFormat
 from soundini.errors import MediaError, Message
 from soundini.media.containers import moov_box
 from soundini.media.opening import contents_of
+from soundini.media.subtitles import TEXT_CODECS
 from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo, read_info
 from soundini.media.writer import timecode_of
@@ -20,7 +21,7 @@ _OPAQUE_ALPHA = 250
 
 
 def input_notes(path: Path) -> tuple[Message, ...]:
-    """Return a one-line note for each part of a video that an edit drops or converts. Sound tracks and chapters are kept."""
+    """Return a one-line note for each part of a video that an edit drops or converts. Sound, chapters and text are kept."""
     return tuple(_video_notes(path)) if contents_of(path).video_count else ()
 
 
@@ -32,7 +33,7 @@ def _video_notes(path: Path) -> Iterator[Message]:
             "export the whole picture with the camera's program first",
             {"file": path, "count": contents.video_count},
         )
-    if contents.has_subtitles:
+    if not TEXT_CODECS.issuperset(contents.subtitle_codecs):
         yield Message("{file}: its subtitles are not in the output", {"file": path})
     if contents.has_cover:
         yield Message("{file}: its cover picture is not in the output", {"file": path})

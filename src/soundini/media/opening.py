@@ -24,7 +24,7 @@ from soundini.media.broken import refuse_broken, refuse_changed_stream
 from soundini.media.containers import ISO_BOXES, is_cut_off, read_at
 from soundini.media.file_cache import once_per_file
 from soundini.media.foreign import refuse_foreign, unsupported_kind
-from soundini.media.pyav import drop_invalid_utf8
+from soundini.media.pyav import printable
 
 _UNREAD_BYTES = re.compile(r"\(\d+ bytes not processed\)")
 
@@ -38,6 +38,7 @@ class Contents:
         seconds: the length, or None if it is not stated.
         video_count: the number of video streams, of which players show one. Cover art is excluded.
         is_image: whether the format is a still-image format. Such a file can still hold a sequence of images.
+        subtitle_codecs: the codec of each subtitle track, or an empty string if it is not known.
         default_tracks: for each sound track, whether it is marked as the one to play.
         is_plain_wav: whether it is a WAV file with uncompressed samples.
         tags: the metadata of the file and of its first sound track, by FFmpeg's names.
@@ -48,7 +49,7 @@ class Contents:
     seconds: float | None
     video_count: int
     is_image: bool
-    has_subtitles: bool
+    subtitle_codecs: tuple[str, ...]
     has_cover: bool
     has_attachments: bool
     default_tracks: tuple[bool, ...]
@@ -132,16 +133,14 @@ def _open(path: Path, **options: str) -> InputContainer:
     # Logging can deadlock: the decoder waits for Python, which closes the decoder. Other libraries may have enabled it.
     av.logging.set_level(None)
     # A playlist can contain addresses. The whitelist restricts FFmpeg to local files.
-    container = av.open(f"file:{path}", "r", options={"protocol_whitelist": "file", **options})
-    for tagged in (container, *container.streams):
-        drop_invalid_utf8(tagged.metadata)
-    return container
+    options["protocol_whitelist"] = "file"
+    options["default_fps"] = "10"  # browsers show an APNG without delays at this rate
+    return av.open(f"file:{path}", "r", options=options)
 
 
 def _list_contents(container: InputContainer) -> Contents:
     name, tracks, chapters = container.format.name, container.streams.audio, container.chapters()
-    for chapter in chapters:
-        drop_invalid_utf8(chapter.get("metadata", {}))
+    tags = {**container.metadata, **(tracks[0].metadata if tracks else {})}
     shown, moving = _without_covers(container), _moving_streams(container)
     codec = tracks[0].codec_context.name if tracks and tracks[0].codec_context else ""
     return Contents(
@@ -149,12 +148,12 @@ def _list_contents(container: InputContainer) -> Contents:
         seconds=container.duration / av.time_base if container.duration else None,
         video_count=len(moving or shown[:1]),
         is_image=name.endswith("_pipe") or name in ("image2", "ico") or bool(shown and not moving),
-        has_subtitles=bool(container.streams.subtitles),
+        subtitle_codecs=tuple(x.name if x.cctx else "" for x in container.streams.subtitles),
         has_cover=len(shown) < len(container.streams.video),
         has_attachments=bool(container.streams.attachments),
         default_tracks=tuple(map(is_default, tracks)),
         is_plain_wav=name == "wav" and codec.startswith("pcm_"),
-        tags={**container.metadata, **(tracks[0].metadata if tracks else {})},
+        tags={name: printable(value) for name, value in tags.items()},
         chapters=tuple(chapters),
     )
 

@@ -29,17 +29,18 @@ from soundini.media.decoding import (
     decode,
     first_frame_time,
     join_blocks,
-    track_title,
+    track_tags,
 )
 from soundini.media.opening import contents_of, open_input, reason
 from soundini.media.pyav import as_fraction, packets_of
-from soundini.media.sound import Sound, resample
+from soundini.media.sound import Sound, padded, resample
 
 AudioMode = Literal["none", "guide", "source", "mix"]
 
 AAC_OPTIONS = {"flags": "+bitexact", "aac_coder": "fast"}
 """FFmpeg's other AAC coders can loop forever at a click, or at a tone after silence."""
-_AAC_RATES = (8000, 11025, 12000, 16000, 22050, 24000, 32000, 44100, 48000, 64000, 88200, 96000)
+_AAC_RATES = (8000, 11025, 12000, 16000, 22050, 24000, 32000, 44100, 48000)
+"""AAC has higher rates too, but phones need not play them."""
 _MP4_CODECS = {"aac", "mp3", "mp3float", "ac3", "eac3", "opus", "libopus", "flac", "alac"}
 _BITS_PER_SECOND = 192_000
 _BLOCK_SAMPLES = 1024
@@ -64,24 +65,31 @@ class OutputSound:
         resources: owns the opened files, and closes them when the output is finished or abandoned.
         start: the time of the source, in seconds, that plays at 0 in the output.
         end: the time of the source at which its sound is cut, or None.
+        delay: the time of the output at which the guide begins.
 
     Attributes:
         warnings: differences from what was requested, in one line each.
     """
 
     def __init__(
-        self, output: OutputContainer, resources: ExitStack, start: Fraction, end: Fraction | None
+        self,
+        output: OutputContainer,
+        resources: ExitStack,
+        start: Fraction,
+        end: Fraction | None,
+        delay: Fraction,
     ) -> None:
         self.warnings: list[Message] = []
         self._output = output
         self._resources = resources
         self._start = start
         self._end = end
+        self._delay = delay
         self._tracks: list[_CopiedTrack | _EncodedTrack] = []
 
     def add_guide(self, guide: Sound) -> None:
         rate, channels = _aac_rate(guide.sample_rate), len(guide.samples)
-        blocks = limited(_split(_samples_at(guide, rate, channels)), rate)
+        blocks = limited(self._with_guide(iter(()), _samples_at(guide, rate, channels), rate), rate)
         self._tracks.append(_EncodedTrack(self._output, blocks, rate, channels, {}))
 
     def add_source(
@@ -97,9 +105,8 @@ class OutputSound:
         Further tracks, such as the microphone in the recording of a game, become alternatives to the first one. The user is
         warned if they are missing from a mix, or if the source marks them to be played together.
         """
-        copied_codecs = _MP4_CODECS if keeps_codecs else {"aac"}
         first = choose_track(path, track)
-        if first is None or not self._add_track(path, first, copied_codecs, guide, pauses):
+        if first is None or not self._add_track(path, first, keeps_codecs, guide, pauses):
             silent = Message(
                 "{file}: has no sound that can be read; the output is silent", {"file": path}
             )
@@ -111,7 +118,7 @@ class OutputSound:
         for index in (other for other in range(len(is_default)) if other != first):
             is_added = False
             with suppress(MediaError):  # one damaged track must not stop the edit
-                is_added = self._add_track(path, index, copied_codecs)
+                is_added = self._add_track(path, index, keeps_codecs)
             if not is_added:
                 lost = Message(
                     "{file}: its sound track {track} cannot be read and is not in the output",
@@ -140,7 +147,7 @@ class OutputSound:
         self,
         path: Path,
         index: int,
-        copied_codecs: set[str],
+        keeps_codecs: bool,
         guide: Sound | None = None,
         pauses: np.ndarray | None = None,
     ) -> bool:
@@ -150,23 +157,27 @@ class OutputSound:
         context = stream.codec_context
         if context is None:
             return False
-        tags = _track_tags(stream, is_only_track=len(container.streams.audio) == 1)
+        tags = track_tags(stream, is_only_track=len(container.streams.audio) == 1)
         # A first decoding finds damage before anything is written, and the rate and channels of each unbroken run.
         blocks = decode(path, index + 1, self._start, self._end)
         runs = [(b.rate, len(b.samples)) for n, b in enumerate(blocks) if n == 0 or not b.follows]
-        is_copyable = guide is None and context.name in copied_codecs and len(runs) <= 1
+        is_copyable = guide is None and len(runs) <= 1
+        plays_on_phones = context.name == "aac" and context.sample_rate <= _AAC_RATES[-1]
+        is_copyable &= context.name in _MP4_CODECS if keeps_codecs else plays_on_phones
         if is_copyable and _plays_in_order(path, index):
             with suppress(ValueError, av.error.FFmpegError):  # MP4 cannot hold this stream
                 packets = _packets_between(container, stream, path, self._start, self._end)
                 self._tracks.append(_CopiedTrack(self._output, stream, packets, tags))
                 return True
-        if context.channels > 2:
+        is_mixed_down = context.channels > 2
+        if is_mixed_down:
             mixed_down = Message(
                 "{file}: its sound has {count} channels, and two in the output",
                 {"file": path, "count": context.channels},
             )
             self.warnings.append(mixed_down)
         runs = runs or [(context.sample_rate, min(2, context.channels))]
+        container.close()  # the index of a long file takes memory
         if guide is not None:
             runs.append((guide.sample_rate, len(guide.samples)))
         rate = _aac_rate(max(rate for rate, _ in runs))
@@ -174,13 +185,30 @@ class OutputSound:
         blocks = decode(path, index + 1, self._start, self._end)
         self._resources.callback(blocks.close)
         samples = join_blocks(blocks, self._start, self._end, rate, channels)
+        is_added = None
         if guide is not None:
             if pauses is not None:
                 samples = _mute_outside(samples, pauses, rate)
             added = _samples_at(guide, rate, channels)
-            samples = limited(_add_samples(samples, added), rate, np.asarray(added.any(0)))
+            samples, is_added = self._with_guide(samples, added, rate), np.asarray(added.any(0))
+        if is_mixed_down:  # the sum of the channels can pass full scale anywhere
+            samples = limited(samples, rate)
+        elif is_added is not None:
+            samples = limited(samples, rate, is_added, round(self._delay * rate))
         self._tracks.append(_EncodedTrack(self._output, samples, rate, channels, tags))
         return True
+
+    def _with_guide(
+        self, blocks: Iterator[np.ndarray], added: np.ndarray, rate: int
+    ) -> Iterator[np.ndarray]:
+        """Add the guide's samples to a stream of blocks. Silence follows the longer of the two, up to the end of the output."""
+        guide, at = Sound(added, rate), -round(self._delay * rate)
+        stop = max(added.shape[1], at + round(((self._end or 0) - self._start) * rate))
+        for block in blocks:
+            yield block + padded(guide, at, block.shape[1])
+            at += block.shape[1]
+        for first in range(at, stop, _BLOCK_SAMPLES):
+            yield padded(guide, first, min(_BLOCK_SAMPLES, stop - first))
 
 
 def only_guide(source: Path) -> Message:
@@ -203,14 +231,6 @@ def chapters_between(path: Path, start: Fraction, end: Fraction | None) -> list[
             tags = {"title": f"Chapter {number}", **chapter["metadata"]}
             kept.append({**chapter, **times, "metadata": tags, "time_base": _MILLISECOND})
     return kept
-
-
-def _track_tags(stream: AudioStream, *, is_only_track: bool) -> dict[str, str]:
-    """Return only the metadata that a viewer needs to choose a track, because a name can identify a person or a device."""
-    names = ("language",) if is_only_track else ("language", "handler_name")
-    tags = {name: value for name, value in stream.metadata.items() if name in names}
-    title = "" if is_only_track else track_title(stream)
-    return {**tags, "title": title} if title else tags
 
 
 def _plays_in_order(path: Path, index: int) -> bool:
@@ -384,30 +404,20 @@ def _mute_outside(
         yield block * (1 - distance / _PAUSE_FADE_SECONDS).astype(np.float32)
 
 
-def _add_samples(blocks: Iterator[np.ndarray], added: np.ndarray) -> Iterator[np.ndarray]:
-    """Add samples to a stream of blocks. The result is as long as the longer of the two."""
-    at = 0
-    for block in blocks:
-        part = added[:, at : at + block.shape[1]]
-        at += block.shape[1]
-        yield block + np.pad(part, ((0, 0), (0, block.shape[1] - part.shape[1])))
-    yield from _split(added[:, at:])
-
-
 def limited(
-    blocks: Iterator[np.ndarray], rate: int, is_added: np.ndarray | None = None
+    blocks: Iterator[np.ndarray], rate: int, is_added: np.ndarray | None = None, first: int = 0
 ) -> Iterator[np.ndarray]:
     """Apply a look-ahead limiter: the gain falls during the block before a peak, and recovers slowly after it.
 
     Args:
-        is_added: for each sample, whether the guide was added to it. Blocks without the guide are not limited.
+        is_added: for each sample from ``first`` on, whether the guide was added to it. Blocks without the guide are not limited.
     """
 
     def with_max_gains() -> Iterator[tuple[np.ndarray, float]]:
-        end = 0
+        end = -first
         for block, peak in _with_peaks(blocks, rate):
             begin, end = end, end + block.shape[1]
-            is_limited = is_added is None or is_added[begin:end].any()
+            is_limited = is_added is None or is_added[max(0, begin) : max(0, end)].any()
             yield block, _CEILING / max(_CEILING, peak) if is_limited else 1.0
 
     gain = 1.0
@@ -454,5 +464,5 @@ def _aac_round_trip(samples: np.ndarray, rate: int) -> np.ndarray:
 
 
 def _aac_rate(rate: int) -> int:
-    """Return the lowest sample rate of AAC, in Hz, that keeps all frequencies of ``rate``."""
+    """Return the lowest sample rate of AAC, in Hz, that keeps all frequencies of ``rate``, or else the highest."""
     return next((supported for supported in _AAC_RATES if supported >= rate), _AAC_RATES[-1])

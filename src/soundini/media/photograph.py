@@ -5,6 +5,7 @@ import re
 from collections.abc import Generator, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
 from fractions import Fraction
 from pathlib import Path
 
@@ -26,7 +27,7 @@ from soundini.media.images import (
     pages,
     upright_size,
 )
-from soundini.media.limits import MAX_PIXELS, MIN_SIDE, SOUND_SECONDS, check_size
+from soundini.media.limits import MAX_PIXELS, MIN_SIDE, check_part_length, check_size
 from soundini.media.opening import reason
 from soundini.media.video import Video, VideoFrame
 from soundini.media.video_info import Orientation, VideoInfo
@@ -82,10 +83,7 @@ class Photograph(Video):
 
     def __init__(self, path: str | Path, frames: int = 1, *, side: int | None = None) -> None:
         path = Path(path)
-        if frames > SOUND_SECONDS.value * FRAME_RATE:
-            seconds = float(frames / FRAME_RATE)
-            what = Message("the part to edit lasts {seconds:.0f} s", {"seconds": seconds})
-            raise SOUND_SECONDS.exceeded(path, what)
+        check_part_length(path, float(frames / FRAME_RATE))
         self._still = _read(path)
         height, width = self._still.rgb.shape[:2]
         self.info = VideoInfo(
@@ -95,6 +93,7 @@ class Photograph(Video):
             frame_rate=FRAME_RATE,
             time_base=1 / FRAME_RATE,
             color=SDR,
+            about=self._still.about,
             frame_count=frames,
             duration=frames / FRAME_RATE,
             codec="photograph",
@@ -103,6 +102,7 @@ class Photograph(Video):
         self._frame_count = frames
         self._side = side
         self._containers = set()
+        self.concealed = set()
         self.even_rate = None
         self.end = frames / FRAME_RATE
 
@@ -158,6 +158,7 @@ class _Still:
     rgb: np.ndarray
     original_size: tuple[int, int]
     is_transparent: bool
+    about: tuple[tuple[str, str], ...]
 
 
 @once_per_file(4)
@@ -191,7 +192,7 @@ def _read(path: Path) -> _Still:
 def _prepare(path: Path, image: Image.Image) -> _Still:
     """Turn an open image into a frame: upright, scaled down, with even sides, in sRGB, and on black."""
     profile = image.info.get("icc_profile")
-    hdr_codes = _hdr_codes(path, image)
+    hdr_codes, about = _hdr_codes(path, image), _date_tags(image)
     width, height = upright_size(image)
     scale = min(1.0, LONGEST_SIDE / max(width, height))
     image.draft(None, (round(scale * image.width) or 1, round(scale * image.height) or 1))
@@ -216,7 +217,19 @@ def _prepare(path: Path, image: Image.Image) -> _Still:
     if alpha is not None:
         image = Image.composite(image, Image.new("RGB", image.size), alpha)
     is_transparent = alpha is not None and np.asarray(alpha).min() < 255
-    return _Still(np.asarray(image), (width, height), bool(is_transparent))
+    return _Still(np.asarray(image), (width, height), bool(is_transparent), about)
+
+
+def _date_tags(image: Image.Image) -> tuple[tuple[str, str], ...]:
+    """Return when a photograph was taken, as a video's tags. A time without a zone is written as it stands."""
+    with suppress(Exception):  # damaged EXIF data fail with any kind of error
+        exif, names = image.getexif().get_ifd(ExifTags.IFD.Exif), ExifTags.Base
+        taken = exif[names.DateTimeOriginal].strip("\0 ").replace(":", "-", 2)
+        zone = exif.get(names.OffsetTimeOriginal, "").strip("\0 :")
+        time = datetime.fromisoformat(taken + zone)
+        in_utc = time - (time.utcoffset() or timedelta())
+        return ("date", time.isoformat()), ("creation_time", f"{in_utc:%Y-%m-%dT%H:%M:%SZ}")
+    return ()
 
 
 def _image_of_frame(path: Path, frame: AvFrame) -> Image.Image:

@@ -5,12 +5,15 @@ from fractions import Fraction
 from typing import cast
 
 import av.filter
-from av.audio.stream import AudioStream
 from av.container import InputContainer
 from av.packet import Packet
 from av.rational import AVRational
+from av.stream import Stream
 from av.video.frame import VideoFrame
 from av.video.stream import VideoStream
+
+ANIMATION_FORMATS = ("gif", "apng")
+"""Formats whose shortest delays browsers lengthen, and FFmpeg does not. In WebP, it misses only the last frame."""
 
 
 def as_fraction(ratio: AVRational | None, default: Fraction = Fraction(1)) -> Fraction:
@@ -18,14 +21,8 @@ def as_fraction(ratio: AVRational | None, default: Fraction = Fraction(1)) -> Fr
     return Fraction(ratio.numerator, ratio.denominator) if ratio else default
 
 
-def drop_invalid_utf8(tags: dict[str, str]) -> None:
-    """Remove the bytes that are not UTF-8 from metadata. PyAV keeps them as surrogates, which cannot be printed or stored."""
-    valid = {_valid_utf8(name): _valid_utf8(value) for name, value in tags.items()}
-    tags.clear()
-    tags.update(valid)
-
-
-def _valid_utf8(text: str) -> str:
+def printable(text: str) -> str:
+    """Remove the bytes that are not UTF-8 from a tag. PyAV keeps them as surrogates, which can be copied but not printed."""
     return text.encode(errors="ignore").decode()
 
 
@@ -55,17 +52,35 @@ class Filters:
         return cast("VideoFrame", self._graph.pull())
 
 
-def packets_of(container: InputContainer, *streams: VideoStream | AudioStream) -> Iterator[Packet]:
+def packets_of(container: InputContainer, *streams: Stream) -> Iterator[Packet]:
     """Yield the packets of some streams, and at the end an empty one for each, which flushes its decoder.
 
     PyAV fails at the first packet of a stream that the header does not list, but can continue after that packet.
     """
+    is_animation = container.format.name in ANIMATION_FORMATS
     while True:
         try:
-            yield from container.demux(*streams)
+            packets = container.demux(*streams)
+            yield from _as_browsers_show(packets) if is_animation else packets
             return
         except IndexError:
             continue
+
+
+def shown_delay(seconds: Fraction) -> Fraction:
+    """Return how long browsers show a frame of an animation. They replace 10 ms or less by 100 ms."""
+    return seconds if seconds > Fraction(1, 100) else Fraction(1, 10)
+
+
+def _as_browsers_show(packets: Iterator[Packet]) -> Iterator[Packet]:
+    added = 0
+    for packet in packets:
+        if packet.pts is not None:
+            tick, stated = as_fraction(packet.time_base), packet.duration or 0
+            packet.pts = packet.dts = packet.pts + added
+            packet.duration = shown = round(shown_delay(stated * tick) / tick)
+            added += shown - stated
+        yield packet
 
 
 def frames_of(container: InputContainer, stream: VideoStream) -> Iterator[VideoFrame]:

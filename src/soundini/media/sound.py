@@ -128,6 +128,7 @@ def load_sound(
     needed: float | None = None,
     track: int = 0,
     part: tuple[Fraction, Fraction | None] = (Fraction(0), None),
+    level: Level | None = None,
 ) -> Sound:
     """Read an audio file, or the sound of a video.
 
@@ -143,6 +144,7 @@ def load_sound(
             may end a second earlier, because it is stored after its frames.
         track: Number of the sound track, from 1; 0 for the default one, or the first that is audible.
         part: The seconds at which the file is trimmed first. The other times and the level refer to the trimmed sound.
+        level: The level from an earlier call. With it, the file is read only up to ``end``.
 
     Raises:
         MediaError: The file is missing, empty, not a media file, incomplete, has no sound, holds
@@ -150,13 +152,15 @@ def load_sound(
             (:data:`soundini.media.limits.SOUND_SECONDS`).
     """
     path = Path(path)
-    collector = _BlockCollector(path, start, end, needed)
+    collector = _BlockCollector(path, start, end, needed if level is None else end, level)
     first, last = part
     try:
         for block in decode(path, track, first or None, last):
             stop = None if last is None else math.ceil((last - block.begin) * block.rate)
             trimmed = replace(block, samples=block.samples[:, :stop], begin=block.begin - first)
             collector.add(trimmed)
+            if level is not None and end is not None and collector.until >= end:
+                break
     except MediaError:
         if not collector.has_needed():
             raise
@@ -187,14 +191,16 @@ def _name_and_tags(path: Path) -> str:
 
 
 class _BlockCollector:
-    """A collector that keeps the blocks between two times, and measures the level of all blocks.
+    """A collector that keeps the blocks between two times, and measures the level of all blocks unless it is given.
 
     Attributes:
         until: the second up to which sound has been read.
         has_early_sound: whether some sound lies before time 0.
     """
 
-    def __init__(self, path: Path, start: float, end: float | None, needed: float | None) -> None:
+    def __init__(
+        self, path: Path, start: float, end: float | None, needed: float | None, level: Level | None
+    ) -> None:
         self._path = path
         self._start = Fraction(start)
         self._end = None if end is None else Fraction(end)
@@ -202,6 +208,7 @@ class _BlockCollector:
         if needed is not None:
             self._needed = Fraction(needed) - tolerated_shortfall(path, Fraction(needed))
         self._max_seconds = Fraction(SOUND_SECONDS.value)
+        self._level = level
         self._meter: LevelMeter | None = None
         self._measured_until = Fraction(0)
         self._kept: list[SoundBlock] = []
@@ -242,11 +249,13 @@ class _BlockCollector:
         for part in join_blocks(self._kept, self._start, end, rate, channels):
             samples[:, at : at + part.shape[1]] = part
             at += part.shape[1]
-        return Sound(samples, rate, Stretch(float(self._start), self._meter.level()))
+        return Sound(samples, rate, Stretch(float(self._start), self._level or self._meter.level()))
 
     def _measure(self, block: SoundBlock) -> None:
         if self._meter is None:
             self._meter = LevelMeter(block.rate)
+        if self._level is not None:
+            return
         gap = min(max(block.begin, Fraction(0)) - self._measured_until, self._max_seconds)
         if gap > 0:
             silence = round(gap * self._meter.sample_rate)
@@ -315,11 +324,11 @@ def fit_sound(
         raise ValueError("an empty sound cannot be fitted")
     count = round(duration_s * sound.sample_rate)
     first = -round(offset_s * sound.sample_rate)
-    samples = _looped(sound, first, count) if loop else _padded(sound, first, count)
+    samples = _looped(sound, first, count) if loop else padded(sound, first, count)
     return Sound((samples * float(gain)).astype(np.float32), sound.sample_rate)
 
 
-def _padded(sound: Sound, first: int, count: int) -> np.ndarray:
+def padded(sound: Sound, first: int, count: int) -> np.ndarray:
     """Return samples ``first`` to ``first + count``, with silence outside the sound."""
     out = np.zeros((sound.samples.shape[0], count), np.float32)
     begin = max(first, 0)

@@ -4,6 +4,7 @@ Reading passes through three generators: ``_decode`` checks each of FFmpeg's fra
 duration, and ``frames`` converts it to an upright RGB array.
 """
 
+from bisect import bisect_left
 from collections import deque
 from collections.abc import Generator, Iterator, Sequence
 from contextlib import suppress
@@ -30,7 +31,7 @@ from soundini.media.hdr import SdrConverter
 from soundini.media.limits import VIDEO_SECONDS, IdleTimeout, check_frame_number
 from soundini.media.opening import contents_of, open_input, reason
 from soundini.media.packets import index_frames
-from soundini.media.pyav import as_fraction, frames_of, packets_of
+from soundini.media.pyav import Filters, as_fraction, frames_of, packets_of, shown_delay
 from soundini.media.video_info import VideoInfo, cropper, read_info, stream_duration, video_stream
 
 LARGE = 500_000
@@ -90,13 +91,17 @@ class Video:
     """A video file as a stream of frames, so that memory does not grow with its length.
 
     The display rotation, the YUV matrix and the range are applied, and HDR is converted to SDR. Variable frame rates keep their
-    times. Timestamps that are missing or out of order are corrected.
+    times. Timestamps that are missing or out of order are corrected. A damaged frame is concealed as players do it, unless the
+    damage reaches the end of the file.
 
     Args:
         path: A local video file in any container that FFmpeg reads.
         alpha: Whether to read the alpha channel too.
         planes: A pixel format. If the file has that format, each frame also holds the stored samples.
         side: Frames are scaled down until their longer side has at most this many pixels.
+
+    Attributes:
+        concealed: The seconds of the damaged frames that were decoded so far.
 
     Raises:
         MediaError: The file is missing, a folder, empty, incomplete, not a video, a still image, smaller than 16x16, larger
@@ -121,6 +126,7 @@ class Video:
         self._side = side
         self._planes = planes
         self._alpha = alpha
+        self.concealed: set[Fraction] = set()
         self._containers: set[InputContainer] = set()
 
     def __enter__(self) -> Video:
@@ -148,10 +154,9 @@ class Video:
 
     def times(self) -> Iterator[Fraction]:
         """Yield the time of every frame, in seconds. The video is decoded only if its packets have no usable timestamps."""
-        index = index_frames(self.info.path)
-        if index is None or not index.pts:
+        if not (indexed := self._indexed_pts):
             return (timed.time for timed in self._timed_frames(0))
-        return (pts * self.info.time_base - self.info.start_time for pts in index.pts)
+        return (pts * self.info.time_base - self.info.start_time for pts in indexed)
 
     @cached_property
     def end(self) -> Fraction:
@@ -191,7 +196,7 @@ class Video:
         The indices are exact, and a frame's pixels do not depend on ``start``.
 
         Raises:
-            MediaError: A packet is corrupt, the file ends early, the frames change their size, or the timestamps start again.
+            MediaError: The file ends early or in damage, the frames change their size, or the timestamps start again.
         """
         if start < 0:
             raise ValueError(f"start must be at least 0, not {start}")
@@ -309,10 +314,12 @@ class Video:
     def _decode(
         self, container: InputContainer, stream: VideoStream, number: int, sought_pts: int | None
     ) -> Iterator[AvFrame]:
-        """Decode from the beginning, or from the keyframe with this number and timestamp. Damage raises a ``MediaError``."""
+        """Decode from the beginning, or from the keyframe with this number and timestamp. A damaged end is an error."""
         last_frame: AvFrame | None = None
         last_time = Fraction(0)
         hold_until_pts = 0
+        failure: av.error.FFmpegError | None = None
+        indexed: Sequence[int] = ()
         idle = IdleTimeout(self.info.path)
         crop = cropper(stream)
         decoder = (_alpha_decoder(stream) if self._alpha else None) or stream
@@ -326,16 +333,38 @@ class Video:
                 if packet.size == 0 and packet.pts is not None:  # the previous frame stays
                     hold_until_pts = packet.pts + (packet.duration or 0)
                     continue
-                for frame in decoder.decode(packet):
+                try:
+                    frames = decoder.decode(packet)
+                except av.error.InvalidDataError as error:
+                    failure, frames, indexed = error, [], self._indexed_pts
+                    if last_frame is not None and not indexed:
+                        self.concealed.add(last_time - self.info.start_time)
+                else:
+                    failure = None if packet.size else failure
+                for frame in frames:
                     if sought_pts is not None:
                         if frame.pts is not None and frame.pts < sought_pts:
                             continue
                         if frame.pts != sought_pts:
                             raise _SeekError
                         sought_pts = None
+                    if frame.is_corrupt:
+                        indexed = self._indexed_pts
+                    position = bisect_left(indexed, frame.pts or 0)
+                    if indexed and position < number:  # it comes too late, and was replaced
+                        continue
+                    # The previous frame stands in for lost ones, so that the numbers of the later frames hold.
+                    for pts in indexed[number:position]:
+                        last_frame = Filters(("copy", {}))(last_frame or crop(frame))
+                        last_frame.pts = pts
+                        self.concealed.add(pts * self.info.time_base - self.info.start_time)
+                        yield last_frame
+                        number += 1
                     last_frame = crop(frame)
                     self._check_frame(last_frame, number)
                     last_time = self._timestamp(last_frame) or last_time
+                    if frame.is_corrupt:
+                        self.concealed.add(last_time - self.info.start_time)
                     yield last_frame
                     number += 1
                     idle.renew()
@@ -346,18 +375,23 @@ class Video:
                 raise self._damage_error(number, reason(error)) from None
         if sought_pts is not None:
             raise _SeekError
+        if failure or number < len(indexed):
+            why = reason(failure) if failure else Message("the picture data is corrupt")
+            raise self._damage_error(number, why)
         if last_frame is not None and last_frame.pts is not None:
             last_frame.duration = max(last_frame.duration, hold_until_pts - last_frame.pts)
         self._check_complete(stream, number, last_time)
 
+    @property
+    def _indexed_pts(self) -> Sequence[int]:
+        return index.pts if (index := index_frames(self.info.path)) else ()
+
     def _check_frame(self, frame: AvFrame, number: int) -> None:
-        """Refuse a frame that is damaged, has another size than the first one, or exceeds a limit."""
+        """Refuse a frame that has another size than the first one, or exceeds a limit."""
         info = self.info
         width, height = info.width, info.height
         if info.orientation.transpose:
             width, height = height, width
-        if frame.is_corrupt:
-            raise self._damage_error(number, Message("the picture data is corrupt"))
         if (frame.width, frame.height) != (width, height):
             raise MediaError(
                 "{file}: the picture changes from {width}x{height} to {across}x{down} at frame {frame}; "
@@ -395,6 +429,8 @@ class Video:
     def _stated_duration(self, frame: AvFrame) -> Fraction:
         """Return the seconds that the file states for a frame, with one period of the frame rate as the fallback."""
         stated = frame.duration * as_fraction(frame.time_base, self.info.time_base)
+        if self.info.codec == "webp_anim":
+            return shown_delay(stated)
         return stated or 1 / self.info.frame_rate
 
     def _damage_error(self, frame: int, why: str | Message) -> MediaError:

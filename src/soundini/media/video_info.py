@@ -38,13 +38,21 @@ from soundini.media.file_cache import once_per_file
 from soundini.media.foreign import unsupported_kind
 from soundini.media.limits import check_size
 from soundini.media.opening import contents_of, find_video, open_input, reason
-from soundini.media.pyav import Filters, as_fraction, frames_of, packets_of
+from soundini.media.pyav import (
+    ANIMATION_FORMATS,
+    Filters,
+    as_fraction,
+    frames_of,
+    packets_of,
+    printable,
+)
 
 FieldOrder = Literal["tff", "bff"]
 """Whether the top or the bottom field of an interlaced frame comes first."""
 
 _DEFAULT_FPS = Fraction(25)
 _MAX_FPS = 1000
+_MAX_REGULAR_RATIO = 1.9
 _MAX_PIXEL_ASPECT = 4
 """Maximum pixel aspect ratio that is applied for display. A damaged file may state any value."""
 _MIN_SEQUENCE_IMAGES = 3
@@ -99,7 +107,7 @@ class FrameFormat:
         time_base: Seconds per tick of the timestamps.
         sample_aspect_ratio: The width of a pixel over its height.
         about: Metadata such as ``creation_time``, by FFmpeg's names.
-        timecode_rate: Frame rate of the timecode, if the file states one.
+        timecode_rate: Frame rate of the file's timecode, or else the regular rate of its timestamps, if it has one.
     """
 
     width: int
@@ -177,11 +185,16 @@ def read_info(path: Path) -> VideoInfo:
         duration = stream_duration(stream)
         if duration is None and container.duration:
             duration = Fraction(container.duration, av.time_base)
+        rate = _frame_rate(stream)
+        if container.format.name in ANIMATION_FORMATS and (delays := _delays(path)):
+            duration = sum(delays) * time_base
+            rate = len(delays) / duration
+        timecode_rate = _timecode_rate(path) if container.streams.data else None
         return VideoInfo(
             path=path,
             width=width,
             height=height,
-            frame_rate=_frame_rate(stream),
+            frame_rate=rate,
             time_base=time_base,
             color=SDR if is_hdr else tags,
             sample_aspect_ratio=aspect,
@@ -196,7 +209,7 @@ def read_info(path: Path) -> VideoInfo:
             fields=_field_order(frame),
             is_spherical=frame.side_data.get("SPHERICAL") is not None,
             about=tuple(_read_metadata(container, stream).items()),
-            timecode_rate=_timecode_rate(path) if container.streams.data else None,
+            timecode_rate=timecode_rate or _regular_rate(stream, rate),
         )
 
 
@@ -297,6 +310,19 @@ def _frame_rate(stream: VideoStream) -> Fraction:
     return next((as_fraction(rate) for rate in rates if rate and rate <= _MAX_FPS), _DEFAULT_FPS)
 
 
+def _regular_rate(stream: VideoStream, average: Fraction) -> Fraction | None:
+    """Return the rate of a video's frames where none is dropped. From twice the average on, it counts fields or ticks instead."""
+    rate = as_fraction(stream.base_rate, Fraction(0))
+    return rate if 0 < rate < _MAX_REGULAR_RATIO * average else None
+
+
+def _delays(path: Path) -> list[int]:
+    """Return the ticks for which each frame of an animation is shown. Its header states other times."""
+    with open_input(path) as container, suppress(av.error.FFmpegError):  # decoding reports damage
+        return [x.duration for x in packets_of(container, *container.streams.video) if x.duration]
+    return []
+
+
 def _timecode_rate(path: Path) -> Fraction | None:
     match = _TIMECODE_TRACK.search(moov_box(path))
     per_second, per_frame = map(int.from_bytes, match.groups()) if match else (0, 0)
@@ -320,7 +346,7 @@ def _read_metadata(container: InputContainer, stream: VideoStream) -> dict[str, 
         for name, value in tagged.metadata.items():
             if name.lower() == "timecode":
                 used.setdefault("timecode", value)
-    return used
+    return {name: printable(value) for name, value in used.items()}
 
 
 def _field_order(frame: AvFrame) -> FieldOrder | None:

@@ -1,4 +1,4 @@
-"""Write frames and their sound to an MP4 file, atomically.
+"""Write frames, their sound and their subtitles to an MP4 file, atomically.
 
 Frames are converted to YUV and encoded in background threads, so the caller can already edit the next ones.
 """
@@ -29,14 +29,17 @@ from soundini.media.color import COMMON_PIXEL_FORMAT, PLANAR_RGB, ColorConverter
 from soundini.media.output_sound import AudioMode, OutputSound, chapters_between
 from soundini.media.pyav import Filters
 from soundini.media.sound import Sound
+from soundini.media.spherical import spherical_title, turn_title_into_flag
+from soundini.media.subtitles import TICK, add_subtitles
 from soundini.media.video import VideoFrame
-from soundini.media.video_info import FieldOrder, FrameFormat
+from soundini.media.video_info import FieldOrder, FrameFormat, VideoInfo
 
 _MAX_THREADS = 4
 _MAX_ENCODED_PIXELS = 3 * 1920 * 1080
 """Pixel budget that sets x264's thread count. The output depends on that count, so it must not follow the number of cores."""
 _MAX_QUEUED_PIXELS = 8 * 1920 * 1080
 """Maximum total pixels of the frames that are queued for the encoder."""
+_MAX_QUEUED_FRAMES = 32
 _HELD_FRAMES = 2
 """Number of frames that are buffered before encoding, because the last ones of a video may have to be forced to P-frames."""
 _DATE_TAGS = ("date", "creation_time")
@@ -59,15 +62,15 @@ class VideoWriter:
         preset: x264's trade of time for size, ``ultrafast`` to ``veryslow``.
         audio: ``guide`` writes ``sound``, ``source`` writes all tracks of ``audio_source``, and ``mix`` also mixes ``sound`` into
             the first of them.
-        sound: The sound that the edit follows. Its first sample plays at time 0 of the output.
-        audio_source: A file with sound. Its chapters are kept too.
+        sound: The sound that the edit follows. Its first sample plays at second ``delay`` of the output.
+        audio_source: A file with sound. Its chapters, its subtitles and its 360-degree flag are kept too.
         track: The track of ``audio_source`` that comes first, from 1; 0 for the default one, or the first that is audible.
-        start: The second of the source that the output begins with, for its sound, chapters and timecode.
-        end: The second of the source at which its sound is cut, or None.
+        start: The second of the source that the output begins with, for its sound, chapters, subtitles and timecode.
+        end: The second of the source at which these are cut, or None.
         fields: The field order of interlaced frames, see :func:`soundini.media.video_info.written_fields`.
         token: A part of the file's temporary name, see :class:`~soundini.base.files.PartialFile`.
         pauses: With ``mix``, the source is heard only within these spans of seconds, ``[N, 2]``.
-        keeps_codecs: Whether to copy sound in any codec that MP4 can hold, and not only AAC. Some players lack the others.
+        keeps_codecs: Whether to copy sound in any codec that MP4 can hold, and not only what all players know.
         tags: More metadata to write, by FFmpeg's names.
 
     Attributes:
@@ -99,6 +102,7 @@ class VideoWriter:
         pauses: np.ndarray | None = None,
         keeps_codecs: bool = False,
         tags: Mapping[str, str] | None = None,
+        delay: Fraction = Fraction(0),
     ) -> None:
         source = None if audio_source is None else Path(audio_source)
         self.path = check_output(path, [source] if source else [])
@@ -136,14 +140,19 @@ class VideoWriter:
                     "this PyAV has no encoder {codec}; install it from PyPI: pip install av",
                     codec=error,
                 ) from None
+            is_spherical = isinstance(like, VideoInfo) and like.is_spherical
+            self._spherical = spherical_title(source) if source and is_spherical else ""
+            if self._spherical:
+                self._stream.metadata["title"] = self._spherical
             if source is not None:
                 self._container.set_chapters(chapters_between(source, start, end))
-            self._sound = OutputSound(self._container, self._resources, start, end)
+            self._sound = OutputSound(self._container, self._resources, start, end, delay)
             guide = sound if audio in ("guide", "mix") else None
             if source is not None and audio in ("source", "mix"):
                 self._sound.add_source(source, track, guide, pauses, keeps_codecs)
             elif guide is not None:
                 self._sound.add_guide(guide)
+            self._cues = deque(add_subtitles(self._container, source, start, end) if source else ())
         self.warnings = tuple(self._sound.warnings)
         # These run first when the writer closes, so that no thread uses a closed file.
         self._resources.callback(self._converters.shutdown, cancel_futures=True)
@@ -189,7 +198,7 @@ class VideoWriter:
         self._held.append(self._converters.submit(self._convert, padded, pts, source))
         if len(self._held) > _HELD_FRAMES:
             self._queue.append(self._encoder.submit(self._encode, self._held.popleft()))
-        max_queued = _MAX_QUEUED_PIXELS // (like.width * like.height)
+        max_queued = min(_MAX_QUEUED_PIXELS // (like.width * like.height), _MAX_QUEUED_FRAMES)
         while self._queue and (self._queue[0].done() or len(self._queue) > max_queued):
             self._queue.popleft().result()
 
@@ -208,7 +217,10 @@ class VideoWriter:
         frame = converted.result()
         with writing(self.path, av.error.FFmpegError):
             self._mux(self._stream.encode(self._mark_fields(frame) if self._mark_fields else frame))
-            self._sound.mux_until((frame.pts or 0) * self._time_base)
+            time = (frame.pts or 0) * self._time_base
+            self._sound.mux_until(time)
+            while self._cues and (self._cues[0].pts or 0) * TICK <= time:
+                self._container.mux(self._cues.popleft())
 
     def _finish(self) -> None:
         if self._last_pts < 0:
@@ -227,7 +239,10 @@ class VideoWriter:
                 self._encode(self._held.popleft())
             self._mux(self._stream.encode(None))
             self._sound.finish((self._last_pts + self._last_duration) * self._time_base)
+            self._container.mux(list(self._cues))
             self._container.close()
+            if self._spherical:
+                turn_title_into_flag(self._file.partial, self._spherical)
             self._file.commit()
 
     def _close_quietly(self) -> None:

@@ -4,19 +4,28 @@ A *pass* is all the work for one sound. It has a *stem* for each thing that the 
 """
 
 from collections.abc import Generator, Iterable, Sequence
-from dataclasses import dataclass, replace
+from contextlib import closing
+from dataclasses import dataclass, field, replace
 from fractions import Fraction
-from itertools import accumulate, count
+from itertools import accumulate, count, islice
 
 import numpy as np
 
+from soundini.base.memory import return_memory
 from soundini.editing.depth import by_depth
 from soundini.editing.passes import Pass
 from soundini.editing.plan import PlannedPassage, plan_of
+from soundini.editing.reach import Reach
 from soundini.editing.request.edit import EditRequest
 from soundini.editing.request.record import PARSER, Plugin, follower_versions, versions
-from soundini.editing.warnings import UNCHANGED, silence_warnings, surprises, warnings_of
-from soundini.errors import Message
+from soundini.editing.warnings import (
+    MAX_LISTED,
+    UNCHANGED,
+    silence_warnings,
+    surprises,
+    warnings_of,
+)
+from soundini.errors import Message, first_few
 from soundini.events import EditDone, EditEvent, FrameDone, MaskMade, MasksReady
 from soundini.media.difference import looks_same
 from soundini.media.photograph import open_again
@@ -135,6 +144,8 @@ class FileEdit:
         side: maximum side length in pixels if the frames are downscaled for editing, or None.
         notes: assumptions about the inputs, one line each.
         reading_seconds: wall time of reading the inputs, including object tracking.
+        reach: the whole part, if the passes cover only some of its frames. See :attr:`written`.
+        concealed: the seconds of the damaged frames that :meth:`sources` has met.
     """
 
     request: EditRequest
@@ -147,6 +158,16 @@ class FileEdit:
     side: int | None = None
     notes: tuple[Message, ...] = ()
     reading_seconds: float = 0.0
+    reach: Reach | None = None
+    concealed: set[Fraction] = field(default_factory=set)
+
+    @property
+    def written(self) -> FileEdit:
+        """The same edit with all frames of its output."""
+        if self.reach is None:
+            return self
+        values = vars(self) | {"times": self.reach.times, "began": self.reach.began, "reach": None}
+        return PaddedEdit(**values, inner=self, part=self.reach.part)
 
     @property
     def frames(self) -> list[int]:
@@ -235,14 +256,27 @@ class FileEdit:
     def warnings(self) -> tuple[Message, ...]:
         return warnings_of(self.passes, self.request, self.notes)
 
+    @property
+    def damage_warnings(self) -> tuple[Message, ...]:
+        """A warning of the damage in the frames that were read so far, if they have any."""
+        seconds = dict.fromkeys(f"{float(time):.1f}" for time in sorted(self.concealed))
+        damaged = Message(
+            "{file}: is damaged at {times} s, which may show; if you have a better copy, use that",
+            {"file": self.info.path, "times": first_few(seconds, MAX_LISTED)},
+        )
+        return (damaged,) if seconds else ()
+
     def sources(self, planes: str | None = None) -> Generator[VideoFrame]:
         """Read the frames of the video, with their original planes in the pixel format ``planes``."""
         numbers = self.frames
         wanted = set(numbers)
+        with closing(self._decoded(range(numbers[0], numbers[-1] + 1), planes)) as frames:
+            yield from (frame for frame in frames if frame.index in wanted)
+
+    def _decoded(self, numbers: range, planes: str | None) -> Generator[VideoFrame]:
         with open_again(self.info, planes=planes, side=self.side) as reader:
-            for frame in reader.frames(numbers[0], numbers[-1] + 1):
-                if frame.index in wanted:
-                    yield frame
+            reader.concealed = self.concealed
+            yield from reader.frames(numbers.start, numbers.stop)
 
     def run(
         self, frames: Iterable[np.ndarray], store: WindowStore | None = None
@@ -260,9 +294,48 @@ class FileEdit:
             passes=tuple(pass_.select(picked, neighbours=neighbours) for pass_ in self.passes),
             times=tuple(time - began for time in edges),
             began=self.began + began,
+            reach=None,
         )
 
     def close(self) -> None:
         """Delete the masks on disk."""
         for spool in self.spools:
             spool.close()
+
+
+@dataclass(frozen=True, eq=False, kw_only=True)
+class PaddedEdit(FileEdit):
+    """An edit of the frames ``part``, of which those before and after the frames of ``inner`` are only copied."""
+
+    inner: FileEdit
+    part: range
+
+    @property
+    def frames(self) -> list[int]:
+        return list(self.part)
+
+    def sources(self, planes: str | None = None) -> Generator[VideoFrame]:
+        return self._decoded(self.part, planes)
+
+    def run(
+        self, frames: Iterable[np.ndarray], store: WindowStore | None = None
+    ) -> Generator[EditEvent]:
+        copies = (FrameDone(index, rgb) for index, rgb in enumerate(frames))
+        lead = self.inner.frames[0] - self.part.start
+        return_memory()  # measuring a long recording leaves much of the heap unused
+        # The inner edit decodes for itself, because it reads ahead before the leading frames are due.
+        with (
+            closing(self.inner.sources()) as sources,
+            closing(self.inner.run((frame.rgb for frame in sources), store)) as events,
+        ):
+            for event in events:
+                if isinstance(event, FrameDone):
+                    yield from islice(copies, 0 if event.index else lead)
+                    yield replace(event, index=next(copies).index)
+                elif isinstance(event, MasksReady | EditDone):
+                    if isinstance(event, EditDone):
+                        return_memory()
+                        yield from copies
+                    yield replace(event, frames=len(self.part))
+                else:
+                    yield event

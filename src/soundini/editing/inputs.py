@@ -20,6 +20,7 @@ from soundini.editing.edited_frames import find_edited
 from soundini.editing.masks.given import GivenMasks
 from soundini.editing.masks.requested import MaskMaker
 from soundini.editing.passes import Pass, plan_pass, track_of
+from soundini.editing.reach import Reach
 from soundini.editing.regions import RegionSource, has_world, shows_only_flames
 from soundini.editing.request.edit import SELF, EditRequest, MaskRequest, way_of
 from soundini.editing.request.encoder import with_encoder
@@ -27,7 +28,7 @@ from soundini.editing.request.mattes import chosen_mattes, with_mattes
 from soundini.editing.request.part import FootageKey, key_of
 from soundini.editing.request.paths import keyed_path
 from soundini.editing.request.unread import refuse_unused_settings
-from soundini.editing.sounds import LoadedSound, load_sounds, sound_notes, span_of
+from soundini.editing.sounds import LoadedSound, load_sounds, sound_notes
 from soundini.editing.source import open_source
 from soundini.editing.stems import choosing_stems, dividing, has_stems, prepare_for_stems
 from soundini.editing.warnings import timing_warnings
@@ -37,6 +38,7 @@ from soundini.events import MaskMade
 from soundini.kit.effect import Effect
 from soundini.media.notes import input_notes
 from soundini.media.photograph import Photograph
+from soundini.media.spherical import spherical_title
 from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo, kept_pixel_format, written_fields
 from soundini.models.config import EMBEDDED
@@ -69,7 +71,7 @@ _WITHOUT_SAM = Message(
 
 @dataclass(frozen=True)
 class Reading:
-    """Options for reading a video, mainly for previews. By default, the whole edited range is read at full size.
+    """Options for reading a video, mainly for previews. By default, the edit's :class:`Reach` is read at full size.
 
     Args:
         excerpt: the frames to read. Sounds keep the timing that they have in the whole range.
@@ -78,7 +80,8 @@ class Reading:
         is_rough: whether to make approximate masks, with quick mattes and no tracking network.
         is_whole: whether to compute exact masks for all frames up front, including silent ones, so that the edit can be
             replanned with other sounds.
-        sounds: the sounds of the whole range, if they are loaded already.
+        sounds: the sounds of the frames, if they are loaded already.
+        reads_all: whether to read the frames beyond the edit's reach too.
     """
 
     excerpt: range | None = None
@@ -87,6 +90,7 @@ class Reading:
     is_rough: bool = False
     is_whole: bool = False
     sounds: Sequence[LoadedSound] = ()
+    reads_all: bool = False
 
 
 def check_names(request: EditRequest, clip: ClipToMask) -> None:
@@ -126,22 +130,38 @@ def reading_edit(
     reading = reading or Reading()
     load = cache(load)
     with open_source(request) as reader:
-        key = key_of(reader, request.start, request.end)
-        span = whole = span_of(request, reader, *key[1:])
-        if reading.excerpt is not None:
-            span = span_of(request, reader, reading.excerpt.start, reading.excerpt.stop)
-        clip = clip_of(request, reader, reading)
+        if reading.excerpt is None:
+            reach = Reach.of(request, reader, is_whole=reading.is_whole or reading.reads_all)
+        else:
+            reach = replace(Reach.whole(request, reader), frames=reading.excerpt)
+        is_padded = reading.excerpt is None and reach.frames != reach.part
+        clip = clip_of(
+            request, reader, replace(reading, excerpt=reach.frames) if is_padded else reading
+        )
         is_still = isinstance(reader, Photograph)
         notes = list(reader.notes if is_still else _video_notes(request, reader.info))
         sounds = reading.sounds or [
-            load_sounds(x, reader, whole[0], span) for x in request.per_sound
+            load_sounds(x, reader, float(reach.began), reach.span) for x in request.per_sound
         ]
         notes += (note for single in request.per_sound for note in sound_notes(single, reader.info))
         check_names(request, clip)
-        footage = reading.known[key[0], clip.first, clip.stop] = yield from clip.reading()
+        footage = reading.known[reader.info.path, clip.first, clip.stop] = yield from clip.reading()
         request, passes = yield from planning(
-            request, clip, sounds, load, notes, terms, decided=decided, is_whole=reading.is_whole
+            request,
+            clip,
+            sounds,
+            load,
+            notes,
+            terms,
+            decided=decided,
+            is_whole=reading.is_whole,
+            is_excerpt=reading.excerpt is not None,
         )
+        if is_padded:
+            end = reader.end if request.end is None else reach.began + reach.times[-1]
+            reach = replace(reach, times=(*reach.times[:-1], end - reach.began))
+            idle = reach.span[0] - float(reach.began), float(end) - reach.span[1]
+            passes = [replace(pass_, idle_seconds=idle) for pass_ in passes]
     times = [Fraction(time) for time in footage.times]
     encoder = request.recipe.joint.sound_encoder
     return FileEdit(
@@ -155,6 +175,7 @@ def reading_edit(
             spool for pass_ in passes for each in pass_.stems for spool in each.region.spools
         ),
         side=reading.side,
+        reach=reach if is_padded else None,
         notes=tuple(dict.fromkeys(notes)),
     )
 
@@ -170,6 +191,7 @@ def planning(
     decided: Sequence[Decided | None] = (),
     *,
     is_whole: bool = False,
+    is_excerpt: bool = False,
 ) -> Generator[MaskMade, None, tuple[EditRequest, list[Pass]]]:
     """Choose the mattes, make the masks of each sound, and plan its pass. This serves both files and arrays.
 
@@ -177,6 +199,7 @@ def planning(
         array: masks to use instead of the request's.
         decided: for each sound, the classes and regions that a resumed job has stored. They are reused.
         is_whole: see :class:`Reading`.
+        is_excerpt: whether only a preview's frames are read, which say too little for warnings of timing.
 
     Returns:
         The request with the mattes and the sound encoder that were chosen, and the passes.
@@ -226,7 +249,7 @@ def planning(
             stems = stored.stems if stored else (yield from choosing_stems(pass_, regions))
             pass_ = yield from dividing(pass_, stems, regions)
         passes.append(pass_)
-        if clip.whole is None:
+        if not is_excerpt:
             quiet = (
                 None if sound.driver else quiet_opening(track.aligned, is_own=single.sound == SELF)
             )
@@ -414,7 +437,7 @@ def _follows_figures(request: EditRequest) -> bool:
 def _video_notes(request: EditRequest, info: VideoInfo) -> Iterator[Message]:
     """Warn about properties of the video that the output does not preserve, such as interlacing."""
     yield from input_notes(request.video)
-    if info.is_spherical:
+    if info.is_spherical and not spherical_title(request.video):
         yield Message(
             "{file}: is a 360-degree video; the output loses that flag, so set it again before publishing",
             {"file": request.video},

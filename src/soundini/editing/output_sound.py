@@ -6,11 +6,12 @@ strong an effect is. By default, the guide is mixed with the video's own audio.
 
 from collections.abc import Iterator
 from dataclasses import replace
+from fractions import Fraction
 from typing import NamedTuple
 
 import numpy as np
 
-from soundini.editing.edit import FileEdit
+from soundini.editing.edit import FileEdit, PaddedEdit
 from soundini.editing.passes import Pass
 from soundini.editing.request.edit import NO_SOUND, SELF, EditRequest
 from soundini.editing.sounds import LENGTH_TOLERANCE_SECONDS, are_one_recording
@@ -39,6 +40,7 @@ class WrittenSound(NamedTuple):
         guide: the sounds of its effects.
         track: the audio track of the source, or 0 for the default one.
         pauses: if the guide contains a modified copy of the source's audio, the spans in which the original plays, ``[N, 2]``.
+        delay: the second of the output at which the guide begins.
     """
 
     mode: AudioMode
@@ -46,6 +48,7 @@ class WrittenSound(NamedTuple):
     track: int
     pauses: np.ndarray | None = None
     warnings: tuple[Message, ...] = ()
+    delay: Fraction = Fraction(0)
 
 
 def written_sound(edit: FileEdit) -> WrittenSound:
@@ -54,6 +57,8 @@ def written_sound(edit: FileEdit) -> WrittenSound:
     Each recording keeps its level, except that by default it is ducked under speech in the video. The video's own sound is
     included once, and is copied from the source if it is unmodified.
     """
+    if isinstance(edit, PaddedEdit):
+        return _padded(written_sound(edit.inner), edit)
     asked, has_audio = edit.request.recipe.output.audio, edit.info.has_audio
     track = _own_track(edit)
     if asked in ("source", "none"):
@@ -94,6 +99,16 @@ def written_sound(edit: FileEdit) -> WrittenSound:
     return WrittenSound(
         "guide" if edit.info.is_photograph else mode, guide, track, pauses, warnings
     )
+
+
+def _padded(sound: WrittenSound, edit: PaddedEdit) -> WrittenSound:
+    """Move the sound of the analysed frames to its place in the output. The guide pauses before and after them."""
+    delay = edit.inner.began - edit.began
+    if sound.pauses is None:
+        return sound._replace(delay=delay)
+    around = np.array([(0, delay), (delay + edit.inner.times[-1], edit.times[-1])], float)
+    pauses = np.vstack([around[around[:, 0] < around[:, 1]], sound.pauses + float(delay)])
+    return sound._replace(delay=delay, pauses=pauses)
 
 
 def _own_track(edit: FileEdit) -> int:

@@ -17,13 +17,14 @@ from soundini.editing.edited_frames import find_edited
 from soundini.editing.inputs import Reading, check_names, clip_of
 from soundini.editing.passes import Pass, track_of
 from soundini.editing.plan import PlannedPassage, predict_plan
+from soundini.editing.reach import Reach
 from soundini.editing.regions import looks_of, suited_regions
 from soundini.editing.request.edit import EditRequest, is_sampled
 from soundini.editing.request.mattes import with_mattes
-from soundini.editing.request.part import QUICK_FRAMES, is_quick_to_read, key_of, part_bounds
+from soundini.editing.request.part import QUICK_FRAMES, is_quick_to_read, part_bounds
 from soundini.editing.request.paths import keyed_path
 from soundini.editing.request.unread import reset_unused_settings
-from soundini.editing.sounds import LoadedSound, load_sounds, span_of
+from soundini.editing.sounds import LoadedSound, load_sounds
 from soundini.editing.source import open_source
 from soundini.editing.stems import prepare_for_stems
 from soundini.models.pack import Pack
@@ -56,6 +57,7 @@ class Overview:
     Args:
         edges: start of each frame in seconds of the video, followed by the end of the last frame.
         pixels: the number of pixels in one frame.
+        is_whole: whether these are all frames of the part, and not only the edit's :class:`Reach`.
         is_quick: whether all frames can be read in a few seconds.
     """
 
@@ -64,6 +66,7 @@ class Overview:
     edges: np.ndarray
     pixels: int
     is_quick: bool
+    is_whole: bool = True
 
     @classmethod
     def of(cls, request: EditRequest) -> Overview:
@@ -78,6 +81,18 @@ class Overview:
             request, frames, np.array([*times, end], float), info.width * info.height, is_quick
         )
 
+    @classmethod
+    def of_reach(cls, request: EditRequest) -> Overview:
+        """Summarise only the frames that the edit analyses."""
+        with open_source(request) as reader:
+            info, reach = reader.info, Reach.of(request, reader)
+        times = reach.edges[:-1]
+        edges = np.array([*times, times[-1] + 1 / info.frame_rate], float)
+        is_quick = info.is_photograph or is_quick_to_read(
+            len(reach.frames), info.width, info.height
+        )
+        return cls(request, reach.frames, edges, info.width * info.height, is_quick, is_whole=False)
+
     @staticmethod
     def guess_seconds(request: EditRequest, loaded: Sequence[LoadedSound] = ()) -> float:
         """Guess the time of the paper's method on the CPU, before any frame is decoded or a model is loaded.
@@ -88,11 +103,11 @@ class Overview:
         is_estimable = all(recipe.method in ("soundini", "drawn") for recipe in request.recipes)
         if request.models != SMALL_PACK or request.prior or not (any(is_method) and is_estimable):
             return 0.0
-        overview, default = Overview.of(request), Recipe()
+        overview, default = Overview.of_reach(request), Recipe()
         rate = len(overview.frames) / float(overview.edges[-1] - overview.edges[0])
         work, per_frame, per_megapixel = _METHOD_SECONDS
         megapixels = overview.pixels / 1e6
-        work += len(overview.frames) * CODING_SECONDS * megapixels
+        work += len(Overview.of(request).frames) * CODING_SECONDS * megapixels
         for recipe, strength in compress(
             zip(request.recipes, overview.strengths(loaded), strict=True), is_method
         ):
@@ -113,11 +128,12 @@ class Overview:
             check_names(reset_unused_settings(request, ()), clip_of(request, reader, Reading()))
 
     def load(self) -> list[LoadedSound]:
-        """Load the sounds exactly as the edit of the whole part would, so that the edit can reuse them."""
+        """Load the sounds exactly as the edit of these frames would, so that the edit can reuse them."""
         request = self.request
         with open_source(request) as reader:
-            span = span_of(request, reader, *key_of(reader, request.start, request.end)[1:])
-            return [load_sounds(single, reader, span[0], span) for single in request.per_sound]
+            reach = Reach.of(request, reader, is_whole=self.is_whole)
+            start = float(reach.began)
+            return [load_sounds(single, reader, start, reach.span) for single in request.per_sound]
 
     def sounds(self, loaded: Sequence[LoadedSound] = ()) -> list[tuple[AlignedSound, AlignedSound]]:
         """Return a pair (sound, sound that drives its strength) for each sound, aligned with the frames."""

@@ -89,6 +89,7 @@ class Pass:
         replaces_material: whether the sound is drawn because the requested tiled material cannot show it.
         sparse_mattes: computes the mattes as if the frames were consecutive, for a quick preview that skips frames.
         others: the further stems of the sound, see :mod:`soundini.sound.track.stems`.
+        idle_seconds: how long the output lasts before and after the frames of the pass.
     """
 
     method: PassMethod
@@ -107,6 +108,7 @@ class Pass:
     replaces_material: bool = False
     sparse_mattes: MatteSource | None = None
     others: tuple[Pass, ...] = ()
+    idle_seconds: tuple[float, float] = (0.0, 0.0)
 
     @property
     def stems(self) -> tuple[Pass, ...]:
@@ -237,7 +239,9 @@ class Pass:
         if sound is None or self.recipe.sound.loop or self.recipe.sound.during:
             return None
         until = sound.audible_until
-        return until if sound.duration - until >= MIN_SILENT_SECONDS else None
+        return (
+            self.idle_seconds[0] + until if sound.duration - until >= MIN_SILENT_SECONDS else None
+        )
 
     @property
     def needs_mattes(self) -> np.ndarray:

@@ -4,6 +4,7 @@ A *driver* is an optional second sound (``driven_by``) that sets the strength of
 shown.
 """
 
+import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
@@ -13,6 +14,8 @@ from pathlib import Path
 
 import numpy as np
 
+from soundini.config.parsing import parse_envelope
+from soundini.config.pointing import parse_during, parse_times
 from soundini.config.sound import SoundConfig
 from soundini.editing.request.edit import NO_SOUND, SELF, EditRequest
 from soundini.editing.request.silence import level_of, note_of_silence, skipped_silence
@@ -23,9 +26,9 @@ from soundini.media.opening import contents_of
 from soundini.media.sound import load_sound, require_audible
 from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo
-from soundini.scene.footage import frame_midpoints, no_frame
+from soundini.scene.footage import frame_midpoints
 from soundini.sound.hearing.ear import CONTEXT_SECONDS
-from soundini.sound.track.align import AlignedSound, PlacedSound
+from soundini.sound.track.align import UNSEEN, AlignedSound, PlacedSound
 from soundini.sound.track.hearing import SoundTrack
 from soundini.sound.track.timeline import Span, plays_of
 
@@ -62,23 +65,17 @@ class LoadedSound:
         return heard if is_same else aligned
 
 
-def span_of(request: EditRequest, reader: Video, first: int, stop: int | None) -> Span:
-    """Return the start and end of a range of frames, in seconds."""
-    times: list[Fraction] = []
-    try:
-        for time in islice(reader.times(), first, None if stop is None else stop + 1):
-            times.append(time)
-    except MediaError:  # the frame after the part is only read for its time, and may be damaged
-        if stop is None or len(times) < stop - first:
-            raise
-    if not times:
-        raise no_frame(request.video, request.start)
-    begin = float(times[0])
-    end = float(times[-1])
-    if stop is None or len(times) <= stop - first:  # to the end of the last frame
-        end += float(1 / reader.info.frame_rate)
-        end = max(end, float(reader.info.duration or 0)) if stop is None else end
-    return begin, end
+def heard_spans(request: EditRequest, reader: Video, part_start: float) -> list[Span]:
+    """Return the seconds of the video in which a sound's effect can have a level, without loading the sound."""
+    config = request.recipe.sound
+    is_set_otherwise = request.driven_by or parse_times(config.times) or config.envelope_points
+    is_endless = config.loop or parse_envelope(config.envelope)[0] == "off"
+    if request.sound in (SELF, NO_SOUND) or is_set_otherwise or is_endless:
+        return [(part_start, math.inf)]
+    seconds = level_of(request.sound_path, config.track, config.part).seconds
+    plays = _spans(request.sound, config, reader, part_start, _to_skip(request, reader.info))
+    seconds -= math.log(UNSEEN) * config.release
+    return [(begin, begin + seconds) for begin, _ in plays]
 
 
 def load_sounds(request: EditRequest, reader: Video, part_start: float, span: Span) -> LoadedSound:
@@ -141,15 +138,22 @@ def _spans(
 def _load(
     name: str, config: SoundConfig, reader: Video, plays: list[Span], span: Span, window: float
 ) -> PlacedSound:
-    """Load the sound for ``span`` plus ``window`` seconds of context, or all of the sound if it repeats."""
+    """Load the sound for ``span`` plus ``window`` seconds of context, or all that is played of a sound that repeats."""
     own = name == SELF
     path = reader.info.path if own else Path(name)
-    used = {"track": config.track, "part": config.part}
     start = plays[0][0]
     if name == NO_SOUND:
         return PlacedSound(None, config, start)
+    level = None if own else level_of(path, config.track, config.part)
+    used = {"track": config.track, "part": config.part, "level": level}
+    played = max(0.0, *(min(stop, span[1]) - begin for begin, stop in plays)) + CONTEXT_SECONDS
+    is_long = level is not None and level.seconds > played
+    if is_long and start <= max(span[0], min(parse_during(config.during), default=span)[0]):
+        config = config.model_copy(update={"loop": False})  # neither of its ends is reached
     repeats = config.loop or len(plays) > 1
-    if not repeats:
+    if repeats and is_long and not config.loop:
+        used |= {"end": played}
+    elif not repeats:
         begin, end = span
         around = max(config.window, window) / 2
         around = min(around, max(0.0, (SOUND_SECONDS.value - (end - begin)) / 2))

@@ -212,7 +212,7 @@ def _depends_on_sound(single: EditRequest) -> bool:
 
 def _hear(request: EditRequest, ways: Sequence[Way | None]) -> list[LoadedSound]:
     """Load all sounds, and classify those whose way is still undecided."""
-    overview, listener = Overview.of(request), load_listener(EMBEDDED, request.listener)
+    overview, listener = Overview.of_reach(request), load_listener(EMBEDDED, request.listener)
     sounds = overview.load()
     for number, recipe in enumerate(request.recipes):
         if ways[number] is None:

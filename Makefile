@@ -135,8 +135,9 @@ docs: $(VENV)/.installed-docs ## rewrite the generated parts of the manual, and 
 	NO_MKDOCS_2_WARNING=1 $(BIN)/python -m mkdocs build --strict
 	@echo "the pages are in site/index.html"
 
-bench: recommended ## measure the table of time and memory in docs/measured.md
+bench: recommended ## measure the tables of time and memory in docs/measured.md
 	$(BIN)/python bench/edit.py
+	$(BIN)/python bench/long_clip.py
 
 $(VENV)/.installed-light: pyproject.toml constraints.txt requirements-light.txt | $(BIN)/uv
 	$(INSTALL) --requirements requirements-light.txt

@@ -19,7 +19,7 @@ from torch import Tensor
 
 from soundini.base.generators import finish
 from soundini.editing.edit import FileEdit
-from soundini.editing.inputs import reading_edit
+from soundini.editing.inputs import Reading, reading_edit
 from soundini.editing.request.edit import EditRequest
 from soundini.errors import ConfigError, MediaError, Option, SoundiniError
 from soundini.events import PicturesSeen, TemporalFigures
@@ -165,7 +165,11 @@ def measure_edit(
     if sound is not None:
         class_columns(sound)  # raises an error if a class is unknown
     with closing(
-        finish(reading_edit(request, lambda: pack or _load_without_prior(request)))
+        finish(
+            reading_edit(
+                request, lambda: pack or _load_without_prior(request), Reading(reads_all=True)
+            )
+        )
     ) as edit:
         track = edit.passes[number].track
         if sound is None:

@@ -47,7 +47,7 @@ def print_plan(request: EditRequest, *, exact: bool = False) -> None:
     """
     if not exact:
         with suppress(MaskError, UnheardError):  # the exact plan may still succeed
-            overview = Overview.of(request)
+            overview = Overview.of_reach(request)
             if excerpts := overview.for_dry_run():
                 return _print_from_excerpts(overview, excerpts)
             return _print_from_full_video(request, is_rough=True)
@@ -58,7 +58,8 @@ def _print_from_full_video(request: EditRequest, *, is_rough: bool) -> None:
     with closing(prepare(request, is_rough=is_rough)) as edit:
         with CONSOLE.status("measuring a step"):
             cost = estimate(edit)
-        _print_inputs(edit, edit.frames, float(edit.times[-1]))
+        written = edit.written
+        _print_inputs(edit, written.frames, float(written.times[-1]))
         for number, (sound_pass, single) in enumerate(
             zip(edit.passes, request.per_sound, strict=True)
         ):
@@ -93,7 +94,8 @@ def _print_from_excerpts(overview: Overview, excerpts: Sequence[tuple[range, np.
         ]
         with CONSOLE.status("measuring a step"):
             costs = [estimate(edit) for edit in edits]
-    _print_inputs(edits[0], overview.frames, float(overview.edges[-1] - overview.edges[0]))
+    part = Overview.of(overview.request)
+    _print_inputs(edits[0], part.frames, float(part.edges[-1] - part.edges[0]))
     seconds = 0.0
     for edit, (frames, level), cost in zip(edits, excerpts, costs, strict=True):
         (excerpt,) = edit.passes

@@ -32,7 +32,7 @@ def confirm_guesses(request: EditRequest) -> tuple[EditRequest, list[Message], R
     if request.models != SMALL_PACK:
         return request, [], None
     warnings, recipes = [], list(request.recipes)
-    overview = Overview.of(request)
+    overview = Overview.of_reach(request)
     loaded = overview.load()
     for number, single in enumerate(request.per_sound):
         sound, recipe = loaded[number].along(overview.edges), single.recipe

@@ -105,7 +105,7 @@ def do_edit(
         if is_slow(request):
             print_wait([Overview.guess_seconds(request, heard.sounds if heard else ())])
         with closing(prepare(request, _print_rough_plan(request, heard), heard=heard)) as edit:
-            times = [float(time) for time in edit.times[:-1]]
+            times = [edit.passes[0].idle_seconds[0] + float(time) for time in edit.times[:-1]]
             for path, sound_pass in zip(curves, edit.passes, strict=False):
                 sound_times = sound_pass.track.aligned.moments.tolist()
                 write_curve(path, times, sound_pass.cues.strength.tolist(), sound_times)

@@ -31,7 +31,7 @@ type Previews = list[tuple[np.ndarray, np.ndarray, int]]
 
 def edit_few_frames(request: EditRequest, count: int, *, exact: bool) -> Previews:
     """Edit ``count`` frames where the sound is loudest. With ``exact``, the whole video is read."""
-    excerpts = [None] if exact else Overview.of(request).around_loudest(count)
+    excerpts = [None] if exact else Overview.of_reach(request).around_loudest(count)
     try:
         return _edit_excerpts(request, excerpts, count if len(excerpts) == 1 else 1)
     except MaskError:  # the mask may be empty around the loudest moments

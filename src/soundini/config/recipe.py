@@ -320,7 +320,7 @@ class OutputConfig(Section):
     """``auto`` is ``yuv420p``, which plays everywhere. ``source`` keeps the source's format if H.264 supports it (4:2:2, 4:4:4,
     RGB, 10 bits, an odd width or height), which many phones and browsers do not play."""
     crf: int = Field(default=18, ge=0, le=51)
-    """H.264 quality: 0 is lossless, 18 visually lossless, 51 the worst."""
+    """H.264 quality: 0 is lossless, 18 visually lossless, 51 the worst. Phones and browsers need not play 0."""
     x264_preset: Literal["veryfast", "faster", "medium", "slow"] = "faster"
     """Speed of encoding. Slower presets give a better picture at the same ``crf``."""
     location: bool = False

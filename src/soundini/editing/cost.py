@@ -118,7 +118,7 @@ def quick_estimate_seconds(edit: FileEdit, *, is_rough: bool = False) -> float:
         return 0.0
     megapixels = edit.info.width * edit.info.height / 1e6
     parsed = np.count_nonzero(np.any([pass_.needs_mattes for pass_ in edit.stems], 0))
-    work = len(edit.frames) * CODING_SECONDS * megapixels
+    work = len(edit.written.frames) * CODING_SECONDS * megapixels
     networks = parsed * _FINE_SECONDS * (edit.request.recipe.mattes == "fine")
     networks += _OBJECT_SECONDS * (unfollowed := edit.unfollowed)
     networks += is_rough * parsed * edit.followed * FOLLOWING_SECONDS

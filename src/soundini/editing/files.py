@@ -99,7 +99,7 @@ def run_edit(
     Yields:
         The events of :func:`soundini.editing.edit.run_passes`, then :class:`soundini.events.FileDone`.
     """
-    request = edit.request
+    request, edit = edit.request, edit.written
     began = time.perf_counter()
     end: EditDone | None = None
     waiting: deque[VideoFrame] = deque()
@@ -148,6 +148,7 @@ def run_edit(
     warnings = (
         *early_warnings,
         *end.warnings,
+        *edit.damage_warnings,
         *(writer.warnings if writer is not None else ()),
         *(layer_notes(request.layer, edit.info) if request.layer is not None else ()),
         *_moved_in_layer(edit),
@@ -192,6 +193,7 @@ def _writer(
         audio=sound.mode,
         sound=sound.guide,
         pauses=sound.pauses,
+        delay=sound.delay,
         keeps_codecs=recipe.output.audio == "source",
         tags=position if recipe.output.location else {},
         audio_source=None if edit.info.is_photograph else request.video,

@@ -432,7 +432,7 @@ def silence_warnings(pass_: Pass) -> Iterator[Message]:
         yield Message(
             "nothing is heard after {until:.1f} s of {total:.1f} s, so the edit fades out; "
             "sound.loop=true repeats a short sound",
-            {"until": until, "total": float(pass_.cues.durations.sum())},
+            {"until": until, "total": float(pass_.cues.durations.sum()) + sum(pass_.idle_seconds)},
         )
     elif (
         pass_.driver.given_times is None

@@ -18,8 +18,8 @@ import numpy as np
 from soundini.base.optical_flow import inverse_flow
 from soundini.base.resize import shrink
 from soundini.base.store import StoredClip
-from soundini.errors import MediaError, Message, Option
-from soundini.media.limits import FRAMES, SOUND_SECONDS, VIDEO_SECONDS
+from soundini.errors import MediaError, Option
+from soundini.media.limits import FRAMES, SOUND_SECONDS, VIDEO_SECONDS, check_part_length
 from soundini.media.photograph import open_again
 from soundini.media.video import VideoFrame
 from soundini.media.video_info import VideoInfo
@@ -224,9 +224,7 @@ def footage_reader(
                 yield frame
         if began is None:
             raise no_frame(info.path, first)
-        if seconds > SOUND_SECONDS.value:
-            what = Message("the part to edit lasts {seconds:.0f} s", {"seconds": seconds})
-            raise SOUND_SECONDS.exceeded(info.path, what)  # a damaged file may claim that
+        check_part_length(info.path, seconds)  # a damaged file's last frame may claim any length
 
     mattes = matte_source(models, info.path)
     clip = StoredClip(info.path, mattes.parser.fingerprint)

@@ -98,6 +98,9 @@ def preparing_excerpt(
     except UnheardError:
         raise _unheard() from None
     first = edit.frames[0]
+    if shown[0] < first or shown[-1] > edit.frames[-1]:  # beyond the edit's reach
+        edit.close()
+        raise _unheard()
     excerpt = edit.cut(range(shown.start - first, shown.stop - first))
     if any(x.edited_frames for x in excerpt.passes):
         return excerpt
@@ -112,7 +115,7 @@ def _with_source(edit: FileEdit, work: Generator[JobEvent], folder: Path) -> Gen
     with closing(work):
         for event in _with_previews(edit, work):
             if isinstance(event, FileDone):
-                _write_source(edit, folder / SOURCE)
+                _write_source(edit.written, folder / SOURCE)
                 write_playable_result(edit.request.output)
             yield event
 
@@ -122,8 +125,9 @@ def _with_previews(edit: FileEdit, events: Iterator[JobEvent]) -> Iterator[JobEv
 
     Finished frames that were sampled are passed on too, so that the page can play them before the job ends.
     """
-    frames, composite, next_due, window = edit.frames, None, 0.0, None
+    frames, composite, next_due, window = edit.written.frames, None, 0.0, None
     is_playable = (sound_presence(edit) > 0) & any(x.recipe.samples_frames for x in edit.passes)
+    is_playable = np.isin(frames, np.compress(is_playable, edit.frames))
     for event in events:
         if isinstance(event, StepDone) and event.in_scene:
             if composite is None or time.monotonic() >= next_due:

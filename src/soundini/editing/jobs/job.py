@@ -19,6 +19,7 @@ from soundini.config.migration.edits import played_silence
 from soundini.config.migration.records import ORIGINALS, dropped_notes, is_outdated
 from soundini.editing.edit import FileEdit
 from soundini.editing.files import preparing_edit, run_edit
+from soundini.editing.inputs import Reading
 from soundini.editing.jobs.cues import SITES, keep_only_sites, stored_cues
 from soundini.editing.jobs.heard import read_decided, with_stored_hearing
 from soundini.editing.jobs.log import LOG, LOSSES, JobLog
@@ -33,6 +34,7 @@ from soundini.editing.jobs.record import (
 )
 from soundini.editing.jobs.window_files import STATE, WINDOWS, WindowFiles, make_windows_folder
 from soundini.editing.models import weight_hashes
+from soundini.editing.overview import Overview
 from soundini.editing.request.edit import EditRequest
 from soundini.editing.request.own_files import drop_claim
 from soundini.editing.request.plugins import require_plugins
@@ -234,7 +236,8 @@ class Job:
         numbers = range(len(request.per_sound))
         decided = [read_decided(self.folder / WINDOWS, n, record.frames) for n in numbers]
         as_recorded = keeping_silence(request) if played_silence(record.versions) else request
-        edit = yield from preparing_edit(as_recorded, pack, decided=decided)
+        reading = Reading(reads_all=record.frames == len(Overview.of(request).frames))
+        edit = yield from preparing_edit(as_recorded, pack, reading=reading, decided=decided)
         notes = [*moves.notes, *edit.notes, *dropped_notes(record.dropped)]
         with on_failure(edit.close):
             if record.versions:

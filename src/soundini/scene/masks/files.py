@@ -234,6 +234,13 @@ class Masks:
             yield Fraction(0), self._single
         elif self._movie is not None:
             for frame in self._movie.frames():
+                if frame.time in self._movie.concealed:  # a guessed mask would edit the wrong place
+                    raise MediaError(
+                        "{file}: decoding failed at frame {frame} ({why}); copy or export the file again",
+                        file=self.path,
+                        frame=frame.index,
+                        why=Message("the picture data is corrupt"),
+                    )
                 yield frame.time, of_rgb(frame.rgb, frame.alpha)
         elif self.files:
             for path in self.files.values():

@@ -74,6 +74,33 @@ def test_subtitles_are_cut_and_shifted_to_the_output(tmp_path):
     assert cues_of(copied(first, tmp_path / "c.mp4", 18)) == [(0, 150, both), (150, 250, b"two")]
 
 
+@pytest.mark.parametrize(
+    ("entry", "is_mp4"),
+    [
+        (b"F/2.8, SS 320, ISO 100, GPS (8.5417, 47.3769, 19)", True),
+        (b"$GPRMC,225446,A,4916.45,N,12311.12,W", True),
+        ("52°31'29N 13°24'01E".encode(), False),
+        (bytes(x ^ 0xAA for x in b"N47376900E008541700"), True),
+    ],
+)
+def test_a_log_of_positions_is_not_copied_as_subtitles(tmp_path, monkeypatch, entry, is_mp4):
+    video = make.write_video(tmp_path / "v.mkv", 12)
+    source = with_subtitles(tmp_path / "a.mkv", video, [(0, 200, entry), (200, 400, entry)])
+    if is_mp4:
+        with monkeypatch.context() as patch:
+            patch.setattr("soundini.media.subtitles._is_log_entry", lambda *_, **__: False)
+            source = copied(source, tmp_path / "a.mp4")
+        assert len(cues_of(source)) == 2
+    with av.open(str(copied(source, tmp_path / "b.mp4"))) as container:
+        assert not container.streams.subtitles
+
+
+def test_a_number_in_the_dialogue_is_no_log(tmp_path):
+    cues = [(0, 100, b"Call 0123 456789."), (100, 200, b"When?"), (200, 300, b"At 10:30.")]
+    source = with_subtitles(tmp_path / "a.mkv", make.write_video(tmp_path / "v.mkv", 12), cues)
+    assert cues_of(copied(source, tmp_path / "b.mp4", 0, 2))[0][2] == cues[0][2]
+
+
 def test_subtitles_that_are_not_utf8_keep_their_bytes(tmp_path):
     video = make.write_video(tmp_path / "v.mkv", 8)
     source = with_subtitles(tmp_path / "a.mkv", video, [(100, 200, b"caf\xe9")])

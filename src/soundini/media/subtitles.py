@@ -1,7 +1,7 @@
 """Carry the subtitles of a source into an MP4, cut and shifted to the range of the output.
 
 A *cue* is one subtitle. Cues in MP4's own format are copied with their styles. Other text becomes plain, and subtitles that are
-pictures, as on DVDs, are left out.
+pictures, as on DVDs, are left out. So is a *log*: drones and dashcams write their GPS position as subtitles.
 """
 
 from collections.abc import Iterator
@@ -27,6 +27,10 @@ TICK = Fraction(1, 1000)
 """Seconds per tick of the cues' times."""
 _MAX_TEXT_BYTES = 0xFFFF
 """MP4 states the length of a cue's text in two bytes, before the text."""
+_MIN_LOG_DIGITS = 8
+"""Any notation of a position needs this many digits."""
+_MIN_SCRAMBLED_SHARE = 0.3
+"""Share of a cue in MP4 that is not text, from which it counts as the scrambled log of a dashcam."""
 
 
 class _Cue(NamedTuple):
@@ -53,11 +57,15 @@ def add_subtitles(
                 begins, ends = (x * tick - origin for x in (packet.pts, _end_of(packet)))
                 ends = ends if end is None else min(ends, end - start)
                 first, stop = round(max(0, begins) / TICK), round(ends / TICK)
-                if stop > first and (data := _data_of(packet)):
+                if data := _data_of(packet):
                     found[packet.stream_index].append(_Cue(first, stop, data))
-        for track in (each for each in tracks if found[each.index]):
+        for track in tracks:
+            is_plain, cues = track.name != _MP4_TEXT, found[track.index]
+            is_log = 2 * sum(_is_log_entry(cue.data, is_plain=is_plain) for cue in cues) > len(cues)
+            if is_log or not (cues := [cue for cue in cues if cue.end > cue.begin]):
+                continue
             stream = _add_track(output, track)
-            for cue in _without_overlaps(found[track.index], is_plain=track.name != _MP4_TEXT):
+            for cue in _without_overlaps(cues, is_plain=is_plain):
                 packet = Packet(cue.data)
                 packet.stream, packet.time_base = stream, TICK
                 packet.pts = packet.dts = cue.begin
@@ -78,6 +86,12 @@ def _data_of(packet: Packet) -> bytes:
     with suppress(av.error.FFmpegError):  # text that is not UTF-8 keeps its bytes
         return b"\n".join(x.dialogue for x in packet.decode() if isinstance(x, AssSubtitle))
     return data
+
+
+def _is_log_entry(data: bytes, *, is_plain: bool) -> bool:
+    text = (data if is_plain else data[2 : 2 + int.from_bytes(data[:2])]).decode(errors="replace")
+    is_scrambled = not is_plain and text.count("\ufffd") > _MIN_SCRAMBLED_SHARE * len(text)
+    return is_scrambled or sum(map(str.isdigit, text)) >= _MIN_LOG_DIGITS
 
 
 def _add_track(output: OutputContainer, track: SubtitleStream) -> SubtitleStream:

@@ -51,9 +51,11 @@ class Flames:
     """Flames that were sampled at their size and with their motion, so the compositor adds neither.
 
     Args:
-        explodes: the blend from fire (0) to explosion (1), by frame number, for the frames that are being sampled.
+        explodes: the blend from fire (0) to explosion (1), by frame number, for the frames that have been prepared.
         is_wall: whether the flames rise behind the figures, across the whole frame.
     """
+
+    draws_in_order = False
 
     explodes: Mapping[int, float]
     is_wall: bool = False
@@ -110,6 +112,8 @@ class Flames:
 
 class Cloud:
     """An explosion whose growth was sampled, so the compositor does not scale it."""
+
+    draws_in_order = False
 
     def update(self, at: CuedFrame, sprites: Sprites) -> None:
         """Track the clouds. Unless the user placed them, keep them in view, and start new clouds ahead of a camera pan."""

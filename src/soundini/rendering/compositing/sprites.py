@@ -93,6 +93,9 @@ class Sprites:
 class Element(Protocol):
     """How one kind of sprite moves and is drawn. Layers are premultiplied RGBA."""
 
+    draws_in_order: bool
+    """Whether :meth:`layer` must get the frames in their order. Otherwise any thread may call it."""
+
     def update(self, at: CuedFrame, sprites: Sprites) -> None:
         """Match the sprites to the sites and the sound of a frame."""
         ...
@@ -136,10 +139,9 @@ class SpriteCompositor:
         scene, state = at.scene, self._tracked.pop(at.number)
         self._cutouts = {x.number: self._cutouts.get(x.number, cutout) for x in state.fading}
         self._cutouts |= {x.number: cutout for x in state.active}
-        layers = [
-            (self._element.layer(at, each, self._cutouts[each.number]), each.site)
-            for each in (*state.fading, *state.active[::-1])
-        ]
+        cutouts, sprites = self._cutouts, (*state.fading, *state.active[::-1])
+        layers = ((self._element.layer(at, x, cutouts[x.number]), x.site) for x in sprites)
+        layers = [*layers] if self._element.draws_in_order else layers
         spills, kind = at.placement.spills, at.placement.framing.kind
 
         def composite() -> Frame:

@@ -57,6 +57,8 @@ class _BurningObject:
         lost: for the number of each frame without a matte, the last frame before it that had one.
     """
 
+    draws_in_order = True
+
     velocities: Mapping[int, tuple[float, float]]
     follower: Follower = field(default_factory=Follower)
     last_seen: CuedFrame | None = None

@@ -148,7 +148,8 @@ class FireWindow(PipelineWindow):
         fire = self.fire
         if isinstance(fire.element, Flames):
             shares = self.timeline.shares["explosion"].tolist()
-            fire.element.explodes = dict(zip(self.timeline.frames.tolist(), shares, strict=True))
+            new = dict(zip(self.timeline.frames.tolist(), shares, strict=True))
+            fire.element.explodes = {**fire.element.explodes, **new}  # other threads still read it
         crops = [fire.last_crop] if fire.last_crop else []
         for at in map(self.cue_frame, range(self.task.shared, len(self.task.frames))):
             fire.sprites.track(at)

@@ -16,7 +16,7 @@ import torch
 from torch import Tensor
 
 from soundini.base.memory import return_memory
-from soundini.base.threads import thread_count
+from soundini.base.threads import spare_threads, thread_count
 from soundini.method.filters import resized
 from soundini.method.flow import FlowPairs
 from soundini.method.terms import WindowInputs
@@ -36,8 +36,6 @@ from soundini.sampling.windows.sampler import Renderer, WindowTask
 from soundini.sampling.windows.store import FinishedWindow
 from soundini.sound.hearing.looks import is_sky
 
-_MAX_THREADS = 4
-"""Maximum number of compositing threads. Each one holds the float images of a whole frame."""
 _CROSS_FADE_KEYFRAMES = 4
 
 
@@ -199,7 +197,8 @@ class PipelineWindow(SceneRenderer):
         sampled = resized(sampled, self.start.size)
         if self.config.colour_start or self.config.second_stage:  # not for the paper's networks
             sampled = self.start.select(self.keyframes).sharpen(sampled)
-        images = self.make_images(sampled).split(1)
+        # Other threads composite them, and torch aborts if two threads use Apple's GPU.
+        images = self.make_images(sampled).cpu().split(1)
         compositor.last_image = images[-1]
         return _composite_frames(self.sampler, self.task, compositor, images), compositor
 
@@ -246,7 +245,7 @@ def _composite_frames(
         old = task.outgoing.begin(sampler.cue_frame(frame, row), row, task.outgoing.last_image)
         return lambda: _cross_fade(old(), new(), i / fade_frames)
 
-    threads = min(thread_count(), _MAX_THREADS)
+    threads = min(thread_count(), 2) + spare_threads()
     rendered = edit_in_threads(iter(task.frames), len(task.frames), begin, threads)
     for i, frame in enumerate(each for each in rendered if isinstance(each, Frame)):
         yield frame if i < task.shared else _wipe_in(sampler, frame, first + i)

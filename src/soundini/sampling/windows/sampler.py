@@ -232,10 +232,9 @@ class Sampler(ABC):
     def frames_beside(self) -> int:
         """How many frames may be composited while the next window is sampled.
 
-        Torch aborts if two threads use Apple's GPU, and preparing a layer changes what the frames before it still read.
+        None for a burning thing, since preparing its window changes what the frames before it still read.
         """
-        is_possible = spare_threads() and self.pack.device.type != "mps"
-        is_possible = is_possible and not any(each.is_layer for each in self.plan)
+        is_possible = spare_threads() and all(each.kind != "burning" for each in self.plan)
         return max(len(each.window) for each in self.plan) if is_possible else 0
 
     def run(self, stream: Stream, progress: Progress, first_window: int = 0) -> Stream:

@@ -25,8 +25,8 @@ def sampled_at(images: Tensor, grid: Tensor, mode: str = "bilinear", **options: 
     rows += height * torch.arange(count, device=grid.device)[:, None, None]
     columns = torch.stack([left, (left + 1).clamp(max=width - 1)])
     corners = images.movedim(1, 3).reshape(-1, channels)[width * rows[:, None] + columns]
-    sides = torch.lerp(*corners.unbind(), (y - top)[..., None].to(images))
-    return torch.lerp(*sides.unbind(), (x - left)[..., None].to(images)).movedim(3, 1).contiguous()
+    sides = corners[0].lerp(corners[1], (y - top)[..., None].to(images))
+    return sides[0].lerp(sides[1], (x - left)[..., None].to(images)).movedim(3, 1).contiguous()
 
 
 def resized(images: Tensor, size: tuple[int, int]) -> Tensor:

@@ -96,8 +96,8 @@ class EditProgress(_Bars):
             self._show_plan(event)
         elif isinstance(event, FrameDone) and self._drawn_frames:
             self._show_frame(event.index + 1)
-        elif isinstance(event, FrameDone) and self._has_sampled_all:  # the rest of a long clip
-            self._update(f"writing, frame {event.index + 1}", 1, None, prints=self._is_line_due())
+        elif isinstance(event, FrameDone) and (self._has_sampled_all or self._pace_origin is None):
+            self._show_copied(event.index + 1)
         elif isinstance(event, MaskMade) and self._pace_origin is None:
             self._update(f"following, frame {event.frames}", 0, None, prints=self._is_line_due())
         elif isinstance(event, FitStepDone):
@@ -124,6 +124,11 @@ class EditProgress(_Bars):
         left = self._seconds_left(done)
         is_due = self._elapsed > _SECONDS_BETWEEN_LINES and frame > 1 and self._is_line_due()
         self._update(f"frame {frame}/{self._drawn_frames}", done, left, prints=is_due)
+
+    def _show_copied(self, frame: int) -> None:
+        """Show a frame before the first step or after the last. In a long clip, these take most of the time."""
+        is_due = self._elapsed > _SECONDS_BETWEEN_LINES and self._is_line_due()
+        self._update(f"writing, frame {frame}", self._has_sampled_all, None, prints=is_due)
 
     def _show_fit(self, event: FitStepDone) -> None:
         self._fit_seconds += time.perf_counter() - self._last_event_time

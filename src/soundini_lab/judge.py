@@ -12,6 +12,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from soundini.errors import ConfigError, ModelError
+from soundini.models.hub import limit_waiting
 from soundini.models.state_files import first_line, read_state, without_weights
 from soundini_lab.data import CLASSES
 from soundini_lab.features import region_crops, resize_square
@@ -100,6 +101,7 @@ class Judge(nn.Module):
         """Load the public model. Without ``download``, raise a ``ModelError`` unless it was downloaded earlier."""
         from huggingface_hub import hf_hub_download
 
+        limit_waiting()
         try:
             path = hf_hub_download(
                 MODEL, _WEIGHTS_FILE, revision=REVISION, local_files_only=not download

@@ -24,6 +24,7 @@ from soundini.media.synthetic import START, demo_clip
 from soundini.media.synthetic.sounds import crackle, shower, surf
 from soundini.media.video import Video
 from soundini.models.checkpoints.importing import import_checkpoint
+from soundini.models.hub import limit_waiting
 from soundini.models.joint.palette import Palette
 from soundini.models.joint.paper import ClipTowers
 from soundini.models.perceptual import load_perceptual
@@ -58,6 +59,7 @@ def published(entry: str, repository: str, file: str) -> Path:
     (source,) = [s for s in find_entry(entry).sources if address in s.urls]
     path = FETCHED / source.file
     if not path.is_file():
+        limit_waiting()
         try:
             path = Path(hf_hub_download(repository, file))
         except (HfHubHTTPError, OSError) as error:

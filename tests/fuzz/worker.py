@@ -43,7 +43,7 @@ class Fence:
                 name = Path(f"/proc/self/fd/{arguments[-1]}").readlink() / name
             follows = event == "open" and not arguments[-1] & os.O_NOFOLLOW
             real = Path(os.path.realpath(name)) if follows else name.parent.resolve() / name.name
-            if not str(real).startswith(self.inside) and str(real) != os.devnull:
+            if not f"{real}/".startswith(self.inside) and str(real) != os.devnull:
                 self.broken.append(f"{event} {name}")
 
 

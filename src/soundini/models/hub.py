@@ -36,6 +36,7 @@ _NAME = re.compile(r"(\w[\w.-]*/\w[\w.-]*)(?:@([\w./-]+))?", re.ASCII)
 _PINNED = re.compile(r"\w[\w.-]*/\w[\w.-]*@[0-9a-f]{40}", re.ASCII)
 _WEIGHTS = re.compile(r"(diffusion_pytorch_)?model(\.fp16)?(?:-\d+-of-(\d+))?\.safetensors")
 _LICENCE = re.compile(r"licen[cs]e[\w.-]*", re.IGNORECASE | re.ASCII)
+_MAX_TIMEOUT_SECONDS = 24 * 3600
 _CONVERT_BOT = "SFconvertbot"
 """The Hub's bot that opens pull requests with a model's weights converted to safetensors. transformers uses them too."""
 
@@ -231,18 +232,24 @@ def lacks_tiny_decoder(prior: str) -> bool:
     return architecture_of(find_model(prior, PRIORS)) in STABLE_DIFFUSION
 
 
+def limit_waiting() -> int:
+    """Give the Hub's client the timeout ``HF_HUB_ETAG_TIMEOUT`` where it has none, and return it in seconds.
+
+    Behind a mirror, that variable may be set to decades, which overflows when a connection is made. So it is capped.
+    """
+    from huggingface_hub import constants, get_session
+
+    seconds = min(constants.HF_HUB_ETAG_TIMEOUT, _MAX_TIMEOUT_SECONDS)
+    constants.HF_HUB_ETAG_TIMEOUT = get_session().timeout = seconds
+    return seconds
+
+
 def _plan(name: str, architectures: Collection[str]) -> tuple[str, HubDownload]:
     """Return the architecture and the missing files of the first revision that has safetensors."""
-    from huggingface_hub import (
-        constants,
-        get_repo_discussions,
-        get_session,
-        hf_hub_download,
-        model_info,
-    )
+    from huggingface_hub import get_repo_discussions, hf_hub_download, model_info
 
     model, _, requested = name.partition("@")
-    timeout = get_session().timeout = constants.HF_HUB_ETAG_TIMEOUT  # by default there is none
+    timeout = limit_waiting()
 
     def revisions() -> Iterator[str]:
         yield requested or "main"

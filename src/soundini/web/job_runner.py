@@ -8,6 +8,7 @@ import time
 from collections.abc import Generator, Iterator, Sequence
 from contextlib import closing, suppress
 from dataclasses import replace
+from itertools import compress
 from pathlib import Path
 
 import numpy as np
@@ -127,7 +128,7 @@ def _with_previews(edit: FileEdit, events: Iterator[JobEvent]) -> Iterator[JobEv
     """
     frames, composite, next_due, window = edit.written.frames, None, 0.0, None
     is_playable = (sound_presence(edit) > 0) & any(x.recipe.samples_frames for x in edit.passes)
-    is_playable = np.isin(frames, np.compress(is_playable, edit.frames))
+    is_playable = np.isin(frames, [*compress(edit.frames, is_playable)])
     for event in events:
         if isinstance(event, StepDone) and event.in_scene:
             if composite is None or time.monotonic() >= next_due:

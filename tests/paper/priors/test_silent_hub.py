@@ -24,3 +24,11 @@ def test_downloading_asks_only_for_files(server):
     server.silent |= {"revision", "tree"}
     download.run()
     assert find_model(CLAP, LISTENERS)
+
+
+def test_a_timeout_of_decades_is_no_error(server, monkeypatch, request):
+    request.addfinalizer(close_session)
+    monkeypatch.setattr(constants, "HF_HUB_ETAG_TIMEOUT", 1_500_000_000)
+    (download,) = plan_downloads(CLAP)
+    download.run()
+    assert find_model(CLAP, LISTENERS)

@@ -76,7 +76,7 @@ def test_fields_are_made_frames(tmp_path, name):
         sound=str(make.write_sound(tmp_path / "fire.wav", make.tone(1.0))),
         output=tmp_path / "edited.mp4",
         mask=MaskRequest(whole_frame=True),
-        recipe=load_preset("fast"),
+        recipe=load_preset("fast").replace(mattes="quick"),
         models="debug",
     )
     with closing(prepare_edit(request)) as edit:

@@ -90,6 +90,13 @@ class _Member:
         united = reduce(cv2.max, (each for each in found if each.size == largest))
         return _close_holes(_close_cracks(united))
 
+    def stance(self, frame: int) -> tuple[float, float, float] | None:
+        logits = self.shot.stage(frame).inside(self.logits(frame))
+        if not (box := bounds(logits > 0)):
+            return None
+        top, foot, column = np.array([box.y, box.bottom, box.x + box.width / 2]) / len(logits)
+        return top, foot + self.jumps.at(frame), column
+
     @cached_property
     def jumps(self) -> JumpHeights:
         return JumpHeights(self.footage, self.shot, self.logits)
@@ -118,16 +125,10 @@ class FollowedCast:
                 figures.append(Figure(-number, alpha, foot, exact_part="person"))
         return figures
 
-    def stance(self, row: int) -> tuple[float, float, float] | None:
-        """Return the lead's top row, ground row and centre column, in image heights, or None if the lead is not visible."""
+    def stances(self, row: int) -> list[tuple[float, float, float] | None]:
+        """Return each member's top row, ground row and centre column, in image heights, or None if it is not visible."""
         members, frame = self._at(row)
-        for lead in members[:1]:
-            logits = lead.shot.stage(frame).inside(lead.logits(frame))
-            if box := bounds(logits > 0):
-                pixels = np.array([box.y, box.bottom, box.x + box.width / 2])
-                top, foot, column = pixels / len(logits)
-                return top, foot + lead.jumps.at(frame), column
-        return None
+        return [member.stance(frame) for member in members]
 
     def _at(self, row: int) -> tuple[Sequence[_Member], int]:
         shot, frame = self.footage.locate(row)

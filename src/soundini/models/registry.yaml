@@ -26,6 +26,18 @@ dinov2_small:
         - https://huggingface.co/facebook/dinov2-small/resolve/main/model.safetensors
         - https://huggingface.co/facebook/dinov2-small/resolve/ed25f3a31f01632728cabb09d1542f84ab7b0056/model.safetensors
 
+detr_resnet_50:
+  purpose: finds who enters a shot, and what is held or ridden (Meta's DETR); comes with objects
+  licence: Apache-2.0
+  numbers: 41631008
+  sources:
+    - file: detr-resnet-50.safetensors
+      bytes: 166587896
+      sha256: "830f5e2eeaada8c8c8281779dcc8ab12833972eb8514ed0a35be6c1d4420ad81"
+      urls:
+        - https://huggingface.co/facebook/detr-resnet-50/resolve/main/model.safetensors
+        - https://huggingface.co/facebook/detr-resnet-50/resolve/1d5f47bd3bdd2c4bbfa585418ffe6da5028b4c0b/model.safetensors
+
 guided_256_uncond:
   purpose: diffusion prior at 256 px, unconditional (guided-diffusion, ImageNet)
   licence: MIT

@@ -84,6 +84,22 @@ def _model_for(config: Any, side: int) -> Sam2VideoModel:
         return Sam2VideoModel(config)
 
 
+def read_weights(weights: Path) -> dict[str, torch.Tensor]:
+    """Read one of the checkpoints that are fetched as ``objects``."""
+    check_permission(weights)
+    try:
+        return load_file(weights)
+    except SafetensorError, RuntimeError, OSError:
+        raise ModelError(
+            "{file} is damaged; delete it, and run: soundini weights fetch objects", file=weights
+        ) from None
+
+
+def normalised(image: np.ndarray) -> np.ndarray:
+    """Normalise a ``uint8`` image by the colours of ImageNet."""
+    return (image.astype(np.float32) / 255 - _MEAN) / _DEVIATION
+
+
 def _prefers_bfloat16(device: torch.device) -> bool:
     """Return whether SAM is faster in bfloat16. On Intel's processors without AMX, float32 takes a third less time."""
     cpu = getattr(torch.cpu, "get_capabilities", dict)()  # not in every supported torch
@@ -101,15 +117,7 @@ class Sam:
 
     @classmethod
     def load(cls, weights: Path, device: str) -> Sam:
-        check_permission(weights)
-        try:
-            tensors = load_file(weights)
-        except SafetensorError, RuntimeError, OSError:
-            raise ModelError(
-                "{file} is damaged; delete it, and run: soundini weights fetch objects",
-                file=weights,
-            ) from None
-        target = pick_device(device)
+        tensors, target = read_weights(weights), pick_device(device)
         use_bf16 = target.type == "cpu" and _prefers_bfloat16(target)
         with transformers_version_errors(), no_init_weights():
             # In bfloat16, torch's fused attention for CPUs takes twice as long as eager attention.
@@ -130,8 +138,7 @@ class Sam:
         return encoded
 
     def _encode(self, square: np.ndarray) -> Encoded:
-        normalised = (square.astype(np.float32) / 255 - _MEAN) / _DEVIATION
-        pixels = self._tensor(normalised).permute(2, 0, 1)[None]
+        pixels = self._tensor(normalised(square)).permute(2, 0, 1)[None]
         model = self._model(len(square))
         with self._running():
             features = model.vision_encoder(pixels)

@@ -57,6 +57,9 @@ OWN_ENCODERS = (OWN_SOUND_ENCODER, SOUND_HEAD)
 OBJECTS = "objects"
 """The object tracker, SAM 2.1."""
 
+DETECTOR = "detr_resnet_50"
+"""The detector that tells the tracker whom and what it has missed."""
+
 LARGE_PARSER = "dinov2_small"
 """The backbone of the large scene parser."""
 
@@ -174,11 +177,11 @@ def find_entry(name: str) -> Entry:
 
 
 def fetched_as(name: str) -> list[Entry]:
-    """Return the checkpoints that ``weights fetch NAME`` downloads. The object tracker includes the large parser's backbone."""
-    names = [name, LARGE_PARSER] if name == OBJECTS else [name]
+    """Return the checkpoints that ``weights fetch NAME`` downloads. The object tracker comes with its two helpers."""
+    names = [name, LARGE_PARSER, DETECTOR] if name == OBJECTS else [name]
     if name == RECOMMENDED:
         names = [entry.name for entry in entries() if entry.copied]
-        names += [OBJECTS] * can_run_network() + [CLIP] * bool(find_spec("open_clip"))
+        names += [OBJECTS, DETECTOR] * can_run_network() + [CLIP] * bool(find_spec("open_clip"))
     return [find_entry(each) for each in names]
 
 

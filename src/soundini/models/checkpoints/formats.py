@@ -7,6 +7,8 @@ import re
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field
+from functools import partial
+from importlib import import_module
 from typing import Any
 
 import torch
@@ -39,7 +41,7 @@ from soundini.models.priors.adm import (
     build_unet,
 )
 from soundini.models.state_files import load_weights, without_weights
-from soundini.models.store import LARGE_PARSER, OBJECTS
+from soundini.models.store import DETECTOR, LARGE_PARSER, OBJECTS
 from soundini.models.vqgan import CONFIG_FILE, OFFICIAL, VQGAN, VQGANConfig
 
 State = Mapping[str, Tensor]
@@ -330,14 +332,19 @@ def _raft_for_torchvision(state: dict[str, Tensor]) -> dict[str, Tensor]:
     return rename_weights(state, _RAFT_NAMES)
 
 
-def _object_network() -> nn.Module:
+def _object_network(module: str) -> nn.Module:
     try:
-        from soundini.models.sam import empty_model
+        return import_module(f"soundini.models.{module}").empty_model()
     except ImportError:
         raise ModelError(
             'following objects needs transformers; in your clone of soundini, run: pip install ".[objects]"'
         ) from None
-    return empty_model()
+
+
+def _detector_name(key: str) -> str:
+    """Return the name in transformers 4."""
+    key = key.replace("backbone.model", "backbone.conv_encoder.model")
+    return key.replace(".o_proj", ".out_proj").replace(".mlp.", ".")
 
 
 def _parser_backbone() -> nn.Module:
@@ -397,7 +404,14 @@ FORMATS = (
     Format(
         OBJECTS,
         {"vision_encoder.backbone.patch_embed.projection.weight": (96, 3, 7, 7)},
-        _object_network,
+        partial(_object_network, "sam"),
+    ),
+    Format(
+        DETECTOR,
+        {"class_labels_classifier.weight": (92, 256)},
+        partial(_object_network, "detector"),
+        published=_detector_name,
+        left_out="num_batches_tracked$",
     ),
     Format(
         LARGE_PARSER,

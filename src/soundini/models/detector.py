@@ -36,12 +36,11 @@ class Detector:
             model.load_state_dict(tensors, assign=True)
         self._model = model.eval().to(self._device, memory_format=torch.channels_last)
 
-    def __call__(self, image: np.ndarray) -> np.ndarray:
+    def __call__(self, image: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
         """Find a hundred boxes in a ``uint8`` image of any size, most of which hold nothing.
 
         Returns:
-            A row for each: its likeliest class of COCO, the probability of that, and its left, top, right and bottom edge in
-            fractions of the image.
+            The probability of each class of COCO, ``[100, 92]``, and the left, top, width and height in fractions of the image.
         """
         scale = sqrt(_PIXELS / (image.shape[0] * image.shape[1]))
         height, width = (round_side(scale * side, 32) for side in image.shape[:2])
@@ -50,7 +49,7 @@ class Detector:
         exact = torch.autocast(self._device.type, enabled=False)
         with transformers_version_errors(), torch.inference_mode(), exact:
             found = self._model(pixels[None].to(self._device))
-        scores, classes = found.logits[0].softmax(1)[:, :-1].max(1, keepdim=True)
         middles, sizes = found.pred_boxes[0].chunk(2, 1)
-        edges = torch.cat([middles - sizes / 2, middles + sizes / 2], 1).clamp(0, 1)
-        return torch.cat([classes, scores, edges], 1).numpy(force=True)
+        first, last = ((middles + side * sizes).clamp(0, 1) for side in (-0.5, 0.5))
+        boxes = torch.cat([first, last - first], 1)
+        return found.logits[0].softmax(1).numpy(force=True), boxes.numpy(force=True)

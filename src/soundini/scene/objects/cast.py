@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 MAX_OBJECTS = 6
 """Maximum number of objects that are chosen for a cast."""
 
-_WORK_SIDE = 320
+WORK_SIDE = 320
 """Longer side in pixels at which objects are chosen."""
 _MIN_AREA = 0.0006
 """Minimum area of an object, as a fraction of the frame."""
@@ -45,12 +45,14 @@ _TOUCH_DISTANCE = 0.04
 """Maximum gap between touching objects, as a fraction of the figure's longer side."""
 
 # Speeds are relative to the background, in longer sides of the frame.
-_MOVING_SPEED = 0.004
+MOVING_SPEED = 0.004
 _FAST_SPEED = 0.012  # a pixel at this speed gets twice the weight
 _NOISE_LEVELS = 6
 """A pixel has moved if its flow explains its colour better than the camera's motion does, by this many grey levels."""
 _MIN_MOVED_SHARE = 0.4
 
+_PARKED_WEIGHT = 0.1
+"""Factor on the weight of a vehicle that stands still."""
 _MINOR_WEIGHT = 0.12
 """Minimum weight of a companion, relative to the lead's."""
 _MIN_WEIGHT_IN_CROWD = 0.5
@@ -74,10 +76,6 @@ _MAX_ALIKE_SHARE = 0.02
 _MAX_ALIKE_SHARE_IF_ENCLOSED = 0.1
 _ENCLOSED_SHARE = 0.75
 """A thing is enclosed if more than this fraction of its outline borders on its figure."""
-_MIN_DROPPED_AREA = 0.06
-"""Minimum area of an object that a tracked figure's mask has lost, relative to the figure. Gaps between limbs are smaller."""
-_MIN_DROPPED_PROBABILITY = 0.3
-"""Minimum figure probability that the parser must give such an object."""
 
 # The area and the thickness of a limb are relative to its figure's.
 _MAX_LIMB_AREA = 0.25
@@ -106,12 +104,12 @@ class _Segment:
 
     @cached_property
     def around(self) -> np.ndarray:
-        return _dilate(self.mask, round(_TOUCH_DISTANCE * max(self.box.width, self.box.height)))
+        return dilate(self.mask, round(_TOUCH_DISTANCE * max(self.box.width, self.box.height)))
 
     @cached_property
     def with_rim(self) -> np.ndarray:
         """The mask, dilated to cover the parser's wider outline."""
-        return _dilate(self.mask, round(_TOUCH_DISTANCE / 3 * max(self.box.width, self.box.height)))
+        return dilate(self.mask, round(_TOUCH_DISTANCE / 3 * max(self.box.width, self.box.height)))
 
     def touches(self, other: _Segment) -> bool:
         return bool(self.around[other.mask].any())
@@ -186,14 +184,13 @@ class View:
     ) -> None:
         self.frame = frame
         self._sam, self._encoded = sam, sam.encode(images[0])
-        here, there = (fit_within(each, _WORK_SIDE) for each in images)
+        here, there = (fit_within(each, WORK_SIDE) for each in images)
         self._colours = cv2.cvtColor(here.astype(np.float32) / 255, cv2.COLOR_RGB2LAB)
         self._shape = here.shape[0], here.shape[1]
         self.share = cache(lambda *names: share_of(names, parts, self._shape))
-        self._speeds, self._is_displaced = _own_motion(here, there, self.share(*FOREGROUND) < 0.5)
+        self._speeds, self._is_displaced = own_motion(here, there, self.share(*FOREGROUND) < 0.5)
         self._saliency = (1 + (self._speeds / _FAST_SPEED).clip(max=2)) * centrality(self._shape)
         self._segments_by_box: dict[Box, _Segment] = {}
-        self._figures: list[_Segment] = []
 
     def segments_in(
         self, area: np.ndarray, allowed: np.ndarray | None = None
@@ -210,7 +207,7 @@ class View:
                 return
             yield (best := max(found, key=lambda each: each.weight))
             allowed &= ~best.mask
-            remaining &= ~_dilate(best.mask, 2)
+            remaining &= ~dilate(best.mask, 2)
 
     def figures_in(self, area: np.ndarray) -> Iterator[_Segment]:
         """Yield the objects of an area, and split a person from an animal. Tracked as one, either is lost when they part."""
@@ -219,7 +216,6 @@ class View:
             if taken[segment.mask].mean() < _MIN_INSIDE_SHARE:
                 found = self._partners_in(segment) or [segment]
                 taken |= _union(found, taken)
-                self._figures += found
                 yield from sorted(found, key=lambda each: -each.weight)
 
     def held_by(
@@ -230,41 +226,14 @@ class View:
         The parser and the flow both merge a gap between limbs into the figure, so only colour separates a held thing from a gap.
         """
         free = ~taken & (self.share("sky", "ground", "water", "plants", *without) < 0.6)
-        near = _dilate(np.any([each.around for each in member], 0), 7) & ~_dilate(taken, 2)
-        beside = islice(self.segments_in(free & near & (self._speeds > _MOVING_SPEED), free), 2)
+        near = dilate(np.any([each.around for each in member], 0), 7) & ~dilate(taken, 2)
+        beside = islice(self.segments_in(free & near & (self._speeds > MOVING_SPEED), free), 2)
         found = [x for x in beside if self._moves_alone(x) and not x.lies_within(member[0].mask)]
         free &= ~_union(found, free) & (self.share(*FOREGROUND, "other") > 0.5)
-        within = islice(self.segments_in(free & _hull_of(taken) & ~_dilate(taken, 2), free), 2)
+        within = islice(self.segments_in(free & _hull_of(taken) & ~dilate(taken, 2), free), 2)
         found += [x for x in within if x.lies_within(taken) and self._stands_out(x, taken)]
         found = [x for x in found if _MIN_HELD_WEIGHT < x.weight / member[0].weight < 1]
         return [x for x in found if x.quality > _MIN_QUALITY and any(y.touches(x) for y in member)]
-
-    def dropped_from(self, lead: np.ndarray, cast: np.ndarray) -> list[list[Prompt]]:
-        """Return prompts for large objects that a tracked figure's mask has lost, such as a toy on a lap or a bicycle.
-
-        SAM may include such an object in the figure's mask at first, and drop it later. The search covers the convex hull
-        of the tracked mask and the initial mask. A crowd is not searched, since that would find bystanders.
-
-        Args:
-            lead, cast: the logits of that figure, and of all tracked objects together.
-        """
-        figure, taken = (shrink(each, self._shape[::-1]) > 0 for each in (lead, cast))
-        if not figure.any():
-            return []
-        min_area = _MIN_DROPPED_AREA * figure.sum()
-        parsed = self.share(*FOREGROUND) > _MIN_DROPPED_PROBABILITY
-        shown = [x.mask for x in self._figures if x.mask[figure].mean() > 0.5]
-        hull, remaining = _hull_of(np.any([figure, *shown], 0)), parsed & ~_dilate(taken, 2)
-        is_figure = self.share(*FOREGROUND) > 0.5
-        is_crowd = (remaining & ~hull & is_figure).sum() > _CROWD_SHARE * is_figure.sum()
-        if is_crowd or not pieces(remaining & hull, pixels=round(min_area)):
-            return []
-        return [
-            segment.prompts(self.frame)
-            for segment in islice(self.segments_in(remaining & hull, parsed), 2)
-            if segment.quality > _MIN_QUALITY and (segment.mask & ~taken).sum() > min_area
-            if segment.lies_within(hull)
-        ]
 
     def with_limbs(self, around: Prompt) -> list[Prompt]:
         """Return prompts for the figure in a box together with the thin parts that SAM drops, such as an arm or a racket.
@@ -322,12 +291,12 @@ class View:
         """Yield the thin, moving areas outside SAM's mask of a figure that the parser labels as figure."""
         outside = (self.share(*FOREGROUND) > 0.5) & ~body.with_rim
         for parsed in pieces(outside, pixels=round(_MIN_AREA * outside.size))[:MAX_OBJECTS]:
-            attached = _dilate(body.with_rim, 1)[parsed & _dilate(~parsed, 1)].mean()
+            attached = dilate(body.with_rim, 1)[parsed & dilate(~parsed, 1)].mean()
             sticks_out = attached < _MAX_LIMB_CONTACT and body.around[parsed].any()
             thickness = distance_to_edge(parsed).max()
             is_thin = thickness < _MAX_LIMB_THICKNESS * distance_to_edge(body.mask).max()
             is_small = parsed.sum() < _MAX_LIMB_AREA * body.mask.sum()
-            if sticks_out and is_thin and is_small and self._speeds[parsed].mean() > _MOVING_SPEED:
+            if sticks_out and is_thin and is_small and self._speeds[parsed].mean() > MOVING_SPEED:
                 yield parsed
 
     def _limb_at(self, parsed: np.ndarray, body: _Segment) -> _Segment | None:
@@ -335,7 +304,7 @@ class View:
         is_scenery = ~body.with_rim & (self.share(*FOREGROUND) < 0.5)
         for box in (box_of(parsed), box_of(parsed).union(body.box)):
             found = self._in_box(roi_box(box, self._shape, pad=0.05, min_size=1))
-            limb, stray = found.mask & _dilate(parsed, 2), found.mask & is_scenery
+            limb, stray = found.mask & dilate(parsed, 2), found.mask & is_scenery
             if found.quality > _MIN_QUALITY and limb.sum() > max(parsed.sum() / 2, 2 * stray.sum()):
                 segment = replace(found, mask=limb)
                 # A letter of a sign passes these tests, but then SAM would follow the whole sign.
@@ -350,16 +319,16 @@ class View:
 
     def _moves_alone(self, segment: _Segment) -> bool:
         """Return whether a segment moves faster than its surroundings. In a travelling shot, a house moves with its street."""
-        ring = _dilate(segment.mask, 12) & ~_dilate(segment.mask, 4)
+        ring = dilate(segment.mask, 12) & ~dilate(segment.mask, 4)
         around = self._speeds[ring & (self.share(*FOREGROUND) < 0.5)]
         is_faster = 2 * (2 * around < np.median(self._speeds[segment.mask])).sum() >= len(around)
         return bool(is_faster and self._is_displaced[segment.mask].mean() > _MIN_MOVED_SHARE)
 
     def _stands_out(self, segment: _Segment, figures: np.ndarray) -> bool:
         """Return whether a segment's colour is rare in the nearby background. The test is looser if it would leave a hole."""
-        outline = _dilate(segment.mask, 3) & ~_dilate(segment.mask, 1)
+        outline = dilate(segment.mask, 3) & ~dilate(segment.mask, 1)
         is_enclosed = figures[outline].mean() > _ENCLOSED_SHARE
-        around = _dilate(segment.mask, _WORK_SIDE // 6) & ~_dilate(segment.mask, 2)
+        around = dilate(segment.mask, WORK_SIDE // 6) & ~dilate(segment.mask, 2)
         around = self._colours[around & (self.share(*FOREGROUND) < 0.5)]
         distances = np.linalg.norm(around - np.median(self._colours[segment.mask], 0), axis=1)
         limit = _MAX_ALIKE_SHARE_IF_ENCLOSED if is_enclosed else _MAX_ALIKE_SHARE
@@ -368,7 +337,7 @@ class View:
     def _boxes(self, area: np.ndarray) -> Iterator[Box]:
         """Yield boxes that may hold one object: around the pieces of an area, and around what moves in them."""
         speeds = cv2.blur(self._speeds, (5, 5))
-        for min_speed in (-1, _MOVING_SPEED, _FAST_SPEED):
+        for min_speed in (-1, MOVING_SPEED, _FAST_SPEED):
             mask = (area & (speeds > min_speed)).view(np.uint8)
             found = pieces(mask, pixels=round(_MIN_AREA * area.size))
             yield from map(box_of, sorted(found, key=lambda x: -self._saliency[x].sum())[:2])
@@ -390,11 +359,13 @@ class View:
             mask = stretch(found.logits, self._shape) > 0
             kind = max((*FOREGROUND, "other"), key=lambda name: self.share(name)[mask].sum())
             weight = float(self._saliency[mask].sum()) * found.quality**3
+            if kind == "vehicle" and mask.any() and np.median(self._speeds[mask]) < MOVING_SPEED:
+                weight *= _PARKED_WEIGHT
             self._segments_by_box[box] = _Segment(mask, found.quality, kind, weight)
         return self._segments_by_box[box]
 
 
-def _own_motion(
+def own_motion(
     here: np.ndarray, there: np.ndarray, is_background: np.ndarray
 ) -> tuple[np.ndarray, np.ndarray]:
     """Return the speed of each pixel against the background, and where its colour confirms that it has moved.
@@ -454,5 +425,5 @@ def _hull_of(mask: np.ndarray) -> np.ndarray:
     return cv2.fillConvexPoly(np.zeros(mask.shape, np.uint8), corners, 1) > 0
 
 
-def _dilate(mask: np.ndarray, pixels: int) -> np.ndarray:
+def dilate(mask: np.ndarray, pixels: int) -> np.ndarray:
     return cv2.dilate(mask.view(np.uint8), np.ones((2 * max(1, pixels) + 1,) * 2)) > 0

@@ -27,7 +27,7 @@ from soundini.scene.figures import (
 from soundini.scene.footage import FootageReader
 from soundini.scene.ground import GROUND, MAX_LOG_ODDS, colour_evidence
 from soundini.scene.mattes import Mattes, MatteSource
-from soundini.scene.objects.boards import board_of
+from soundini.scene.objects.detections import carried_things, detections_of
 from soundini.scene.objects.edges import fitted_matte
 from soundini.scene.objects.following import READ_SIDE, load_network
 from soundini.scene.objects.jumps import JumpHeights
@@ -113,8 +113,8 @@ def follow_figures(
         things = things_of(shot, mattes) if with_things and not is_portrait else []
         figures = [*map(follow, figures_of(shot, mattes))]
         may_ride = with_boards and figures and not is_portrait
-        board = board_of(reader, shot, mattes, network) if may_ride else []
-        boards = [follow(board)] if board else []
+        detections = dict(detections_of(reader, shot, network)) if may_ride else {}
+        boards = [follow([x.prompt]) for x in carried_things(detections, 2)]
         jumps = [JumpHeights(pieces, shot, figure.logits) for figure in figures]
         return _Selection(figures, [*map(follow, things)], boards, jumps, is_portrait)
 

@@ -25,7 +25,7 @@ from soundini.base.files import write_atomically
 from soundini.base.installed import can_run_network, transformers_version_errors
 from soundini.base.memory import paused_gc
 from soundini.errors import MaskError
-from soundini.models.store import OBJECTS, converted_file, weights_hash
+from soundini.models.store import DETECTOR, OBJECTS, converted_file, weights_hash
 from soundini.scene.figures import pieces
 from soundini.scene.objects.colours import ColourSeeker
 from soundini.scene.objects.edges import fitted_matte
@@ -49,6 +49,7 @@ from soundini.scene.propagation import Carried, Guesses, carry, propagate
 from soundini.scene.tracking import Reel
 
 if TYPE_CHECKING:
+    from soundini.models.detector import Detector
     from soundini.models.sam import Sam
 
 READ_SIDE = 960
@@ -78,6 +79,8 @@ _MIN_JUMP_SHARE = 0.3
 """A mask has jumped to a rival if it changes by this fraction in pixels whose colour is constant. DAVIS stays below 0.2."""
 _MIN_JUMP_DISTANCE = 1 / 3
 """The mask must also move by this fraction of its size, since a white dog running over white ground changes few pixels too."""
+_MAX_LEAP_DISTANCE = 2.5
+"""An object is lost if it is found this many times its size from where the flow has carried it."""
 _CHECKPOINT_FRAMES = 16
 """Interval in frames between the checkpoints that are kept on disk."""
 _LEVELS_PER_LOGIT = 255 / (2 * MAX_LOGIT)
@@ -110,6 +113,21 @@ class ObjectNetwork:
             from soundini.models.sam import Sam
 
         return Sam.load(self.weights, self.device)
+
+    @property
+    def detector_weights(self) -> Path | None:
+        return weights if (weights := converted_file(DETECTOR)).is_file() else None
+
+    @cached_property
+    def detector_fingerprint(self) -> str:
+        return weights_hash(converted_file(DETECTOR)) + self.fingerprint
+
+    @cached_property
+    def detector(self) -> Detector:
+        with transformers_version_errors(), paused_gc():
+            from soundini.models.detector import Detector
+
+        return Detector(converted_file(DETECTOR), self.device)
 
 
 _IN_USE: WeakValueDictionary[tuple[Path, str], ObjectNetwork] = WeakValueDictionary()
@@ -188,6 +206,7 @@ def follow(
     ground: np.ndarray | None = None,
     *,
     is_quick: bool = False,
+    ends_when_lost: bool = False,
     needed: range | None = None,
     video: Path | None = None,
 ) -> Generator[int, None, Followed]:
@@ -203,6 +222,7 @@ def follow(
         begun: a callback that receives the result early, while frames are still being stored.
         ground: the parser's ground probability in the prompted frame. If given, the ground is tracked instead of an object.
         is_quick: see :class:`NetworkSeeker`.
+        ends_when_lost: whether to give the object up once it is gone or far from where it was, which is mostly a look-alike.
         needed: the frames whose mattes are needed, by default all. Tracking stops once they are done.
         video: the file of the frames, with which the stored mattes are forgotten.
     """
@@ -211,7 +231,7 @@ def follow(
         raise MaskError("these points only take away; add a point or a box on the object")
     method = METHOD_VERSION, parse.fingerprint, network and network.fingerprint
     method += () if ground is None else (hashlib.sha256(ground.tobytes()).digest(),)
-    method += ("quick",) * is_quick
+    method += ("quick",) * is_quick + ("ends",) * ends_when_lost
     is_far = bool(network and needed and _distance(start, needed) > _FAR_FRAMES)
     method += (needed,) * is_far
     # The second key is that of the same object before its last correction.
@@ -238,6 +258,7 @@ def follow(
                 if ground is not None and network
                 else _Follower(reel, prompts, seeker_of(network, parse, is_quick=is_quick), folder)
             )
+            follower.ends_when_lost = ends_when_lost
             yield from follower.run(images(), start, needed or range(count), is_far=is_far)
         store.trim(keep=folder)
     yield count
@@ -302,6 +323,7 @@ class _Follower:
         self._image = lru_cache(_CALM_LEAP_FRAMES + 1)(reel.__getitem__)
         self._seeker = seeker
         self._folder = folder
+        self.ends_when_lost = False
         self._prompts = {p.frame: [q for q in prompts if q.frame == p.frame] for p in prompts}
         self._steps: dict[tuple[int, int], FlowStep] = {}
         """The flow between the frames of the present leap."""
@@ -336,6 +358,10 @@ class _Follower:
                 yield done + abs(progress.frame - start)
                 ahead = progress.frame + _STRIDE_FRAMES * (1 if end > start else -1)
                 is_free = not any(abs(n - ahead) < _STRIDE_FRAMES for n in self._prompts)
+                if self.ends_when_lost and progress.logits.max() <= 0:
+                    progress.frame += 1 if end > start else -1
+                    _write_logits(self._folder, progress.frame, progress.logits)
+                    continue
                 if is_far and is_free and _distance(progress.frame, needed) > 2 * _STRIDE_FRAMES:
                     self._stride(progress, ahead)
                 else:
@@ -371,6 +397,8 @@ class _Follower:
         else:
             last = self._seeker.find(image, carried, progress.memories, prompts)
         rival = nowhere(carried.shape)
+        if self.ends_when_lost and displacement(carried, last.logits) > _MAX_LEAP_DISTANCE:
+            last = Sighting(rival)
         if not prompts:
             last, rival = self._split_rival(last, carried, frames, progress.logits, progress.rival)
         if last.logits.max() <= 0 and rival.max() <= 0 < progress.rival.max():

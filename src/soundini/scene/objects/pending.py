@@ -114,14 +114,16 @@ def follow_later(
     ground: np.ndarray | None = None,
     *,
     is_quick: bool = True,
+    ends_when_lost: bool = False,
 ) -> PendingObject:
-    """Prepare to follow an object through a shot. For the last two arguments, see :func:`follow`."""
+    """Prepare to follow an object through a shot. For the last three arguments, see :func:`follow`."""
     footage = reader.read(READ_SIDE)
     rows = footage.rows_of(shot)
     images, parser = partial(reader.scenes, READ_SIDE, rows), footage.mattes.parser
     prompts = [replace(prompt, frame=min(prompt.frame, len(rows) - 1)) for prompt in prompts]
     work = partial(follow, images, prompts, parser, network, ground=ground, is_quick=is_quick)
-    return PendingObject(partial(work, video=reader.video), network, len(rows))
+    work = partial(work, ends_when_lost=ends_when_lost, video=reader.video)
+    return PendingObject(work, network, len(rows))
 
 
 @dataclass(frozen=True, eq=False)

@@ -1,0 +1,205 @@
+"""Check the *cast* of a shot against what a detector sees, and name whoever is missing from it.
+
+A figure joins if it is about as large, as near and as sharp as the *lead*. A thing joins if a *member* holds or rides it. A crowd,
+a poster and a parked car stay with the old scenery.
+"""
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+
+import cv2
+import numpy as np
+
+from soundini.base.boxes import Box, bounds
+from soundini.base.resize import fit_within, shrink
+from soundini.scene.ground import GROUND
+from soundini.scene.objects.cast import MOVING_SPEED, WORK_SIDE, dilate, own_motion
+from soundini.scene.objects.detections import Detection, Detections, box_overlap
+from soundini.scene.objects.members import Member
+from soundini.scene.objects.prompts import Prompt, box_of, prompts_of, share_of
+from soundini.scene.objects.logits import crop
+from soundini.scene.objects.shot_frames import ShotFrames
+from soundini.scene.parts import FOREGROUND
+
+# Sizes are square roots of the areas of boxes, and relative to the lead's.
+_MIN_SIZE = 0.2
+_SIZE_PER_DISTANCE = 0.6
+"""A figure must be larger by this for each length of the lead that its feet lie above the lead's."""
+_PEER_SIZE = 0.7
+"""A figure of this size is near wherever its feet are, as when it jumps, flies or swims."""
+_MAX_DISTANCE_IN_CROWD = 0.1
+_CROWD_PEOPLE = 6
+"""More people than this in a typical frame are a crowd. Only those who move and are as near as the lead join from it."""
+_MIN_SHARPNESS = 0.2
+"""Minimum sharpness of a figure, relative to the lead's."""
+_MIN_LONE_AREA = 0.004
+"""Minimum area of a box for its object to become the lead, as a fraction of the frame."""
+_MIN_PARSED_SHARE = 0.3
+"""Minimum fraction of a living figure that the scene parser must see too. It is not fooled by graffiti."""
+_SAME_BOX_IOU = 0.75
+_MIN_MISSING_SHARE = 0.3
+"""An object is missing if this fraction of it lies outside the cast."""
+_TOUCH_DISTANCE = 0.04
+"""Maximum gap between a member and its thing, relative to the member's longer side."""
+
+
+@dataclass(frozen=True)
+class Missing:
+    """A figure or a thing that the cast lacks.
+
+    Args:
+        holder: the member who holds or rides it, if it is a thing.
+        joins: false for a large figure that is left out, of which the user should be told.
+    """
+
+    prompts: list[Prompt]
+    holder: Member | None = None
+    joins: bool = True
+
+
+def find_missing(
+    frames: ShotFrames, detections: Detections, members: Sequence[Member]
+) -> Iterator[Missing]:
+    """Yield what a cast lacks, each where it is seen best. The caller adds it to ``members`` before it asks for the next."""
+    people = [sum(x.kind == "person" for x in found) for found in detections.values()]
+    is_crowd = bool(people) and np.median(people) > _CROWD_PEOPLE
+    checks = {frame: _Check(frames, frame, found, members) for frame, found in detections.items()}
+
+    def rank(found: Detection) -> tuple[bool, bool, float]:
+        return found.is_living, found.is_whole, found.score**8 * found.area**0.5
+
+    for found in sorted((x for each in detections.values() for x in each), key=rank, reverse=True):
+        is_about_things = not members or not any(x.shows_living(members[0]) for x in checks.values())
+        check = checks[found.prompt.frame]
+        if found.is_portable and not is_about_things:
+            missing = check.held(found, is_crowd=is_crowd)
+        else:
+            missing = check.figure(found, is_crowd=is_crowd)
+        if missing:
+            yield missing
+
+
+class _Check:
+    """One checked frame. The slow measurements are made only for a detection that the cast does not explain."""
+
+    def __init__(
+        self, frames: ShotFrames, frame: int, found: Sequence[Detection], members: Sequence[Member]
+    ) -> None:
+        self._frames, self._frame, self._found, self._members = frames, frame, found, members
+        self._shape = frames.work_shape
+        self._masks: dict[object, np.ndarray] = {}
+
+    def shows_living(self, member: Member) -> bool:
+        """Return whether the detector takes a member for a person or an animal."""
+        box = bounds(self._mask_of(member.objects[0].logits))
+        living = (x.prompt.box(self._shape) for x in self._found if x.is_living)
+        return bool(box) and any(box_overlap(box, each) > 0.4 for each in living)
+
+    def figure(self, found: Detection, *, is_crowd: bool) -> Missing | None:
+        """Judge a figure, or a thing in a shot that is about things."""
+        if not self._members:
+            mask = self._missing_mask(found) if found.area > _MIN_LONE_AREA else None
+            is_real = mask is not None and (not found.is_living or self._is_parsed(mask))
+            return Missing(self._prompts(found, mask)) if is_real else None
+        box, lead = found.prompt.box(self._shape), self._members[0].box_near(self._frame, self._shape)
+        size = (box.width * box.height / (lead.width * lead.height)) ** 0.5
+        distance = max(0, lead.bottom - box.bottom) / max(lead.width, lead.height)
+        if is_crowd:
+            is_near = size > _PEER_SIZE and distance < _MAX_DISTANCE_IN_CROWD
+        else:
+            is_near = size > min(_PEER_SIZE, _MIN_SIZE + _SIZE_PER_DISTANCE * distance)
+        must_move = is_crowd or found.kind == "vehicle"
+        if not is_near or (must_move and not self._may_move(box)):
+            return None
+        mask = self._missing_mask(found)
+        if mask is None or (found.is_living and not self._is_parsed(mask)):
+            return None
+        moves = self._moves(mask)
+        if must_move and not moves:
+            return None
+        is_real = moves or not found.is_living or self._stands(box) or self._holder_of(mask)
+        joins = bool(is_real) and self._sharpness(mask) > _MIN_SHARPNESS * self._lead_sharpness()
+        return Missing(self._prompts(found, mask), joins=joins) if joins or size > _PEER_SIZE else None
+
+    def held(self, found: Detection, *, is_crowd: bool) -> Missing | None:
+        """Judge a portable thing. One that does not move must lie in front of its holder, or under their feet."""
+        box = found.prompt.box(self._shape)
+        area = np.zeros(self._shape, bool)
+        crop(area, box)[:] = True
+        if not self._holder_of(area) or (mask := self._missing_mask(found)) is None:
+            return None
+        if not (holder := self._holder_of(mask)):
+            return None
+        body = box_of(self._mask_of(holder.objects[0].logits))
+        is_in_front = crop(mask, body).sum() > mask.sum() / 2
+        is_under = body.x < box.x + box.width / 2 < body.right and box.bottom >= body.bottom
+        is_held = self._moves(mask) or (not is_crowd and (is_in_front or is_under))
+        return Missing(self._prompts(found, mask), holder) if is_held else None
+
+    def _prompts(self, found: Detection, mask: np.ndarray) -> list[Prompt]:
+        return [found.prompt, prompts_of(mask, self._frame)[1]]
+
+    def _mask_of(self, logits: Callable[[int], np.ndarray]) -> np.ndarray:
+        if logits not in self._masks:
+            self._masks[logits] = shrink(logits(self._frame), self._shape[::-1]) > 0
+        return self._masks[logits]
+
+    def _missing_mask(self, found: Detection) -> np.ndarray | None:
+        """Segment a detection, and return None if the cast has it already."""
+        masks = [self._mask_of(x.logits) for member in self._members for x in member.all_objects]
+        box = found.prompt.box(self._shape)
+        if any(x.any() and box_overlap(box, box_of(x)) > _SAME_BOX_IOU for x in masks):
+            return None
+        mask = shrink(self._frames.segment([found.prompt]), self._shape[::-1]) > 0
+        taken = dilate(np.any([mask & False, *masks], 0), 1)
+        return mask if (mask & ~taken).sum() > _MIN_MISSING_SHARE * mask.sum() else None
+
+    def _holder_of(self, mask: np.ndarray) -> Member | None:
+        for member in self._members:
+            figure = self._mask_of(member.objects[0].logits)
+            if box := bounds(figure):
+                if dilate(figure, round(_TOUCH_DISTANCE * max(box.width, box.height)))[mask].any():
+                    return member
+        return None
+
+    @cached_property
+    def _images(self) -> list[np.ndarray]:
+        return [fit_within(each, WORK_SIDE) for each in self._frames.pair(self._frame)]
+
+    @cached_property
+    def _speeds(self) -> np.ndarray:
+        is_background = np.ones(self._shape, bool)
+        for each in self._found:
+            crop(is_background, each.prompt.box(self._shape))[:] = False
+        speeds, _ = own_motion(*self._images, is_background)
+        return speeds
+
+    def _may_move(self, box: Box) -> bool:
+        return bool((crop(self._speeds, box) > MOVING_SPEED).mean() > 0.25)
+
+    def _moves(self, mask: np.ndarray) -> bool:
+        return bool(np.median(self._speeds[mask]) > MOVING_SPEED)
+
+    @cached_property
+    def _parts(self) -> np.ndarray:
+        return self._frames.mattes.parts(self._frames.pair(self._frame)[0])
+
+    def _is_parsed(self, mask: np.ndarray) -> bool:
+        return bool(share_of(FOREGROUND, self._parts, self._shape)[mask].mean() > _MIN_PARSED_SHARE)
+
+    def _stands(self, box: Box) -> bool:
+        """Return whether a figure ends on the ground or at the frame's bottom, unlike one on a poster."""
+        ground = share_of((*GROUND, "plants"), self._parts, self._shape)
+        below = ground[box.bottom : box.bottom + 6, box.x : box.right]
+        return len(below) < 4 or bool(below.mean() > 0.3)
+
+    def _sharpness(self, mask: np.ndarray) -> float:
+        """Return the ratio of the finest detail to the coarser detail in a mask and along its outline."""
+        grey = cv2.cvtColor(self._frames.pair(self._frame)[0], cv2.COLOR_RGB2GRAY).astype(np.float32)
+        fine, soft = (np.abs(cv2.Laplacian(cv2.GaussianBlur(grey, None, x), -1)) for x in (0.7, 2.5))
+        weights = shrink(dilate(mask, 1).astype(np.float32), grey.shape[::-1])
+        return float((weights * fine).sum() / ((weights * soft).sum() + 1e-6))
+
+    def _lead_sharpness(self) -> float:
+        return self._sharpness(self._mask_of(self._members[0].objects[0].logits))

@@ -1,10 +1,16 @@
-"""Find the *occluders* of a cast: posts, trunks and fences that hide a part of it. Without them, a body would have a gap."""
+"""Find the *occluders* of a cast: posts, trunks and fences that hide a part of it. Without them, a body would have a gap.
+
+The scene parser misses thin posts. So SAM is asked wherever a *clue* lies: in a gap that cuts a figure in two, and beside an
+upright edge that runs on below the figure's feet. Whatever stands lower in the frame is nearer.
+"""
 
 from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
 
 import cv2
 import numpy as np
 
+from soundini.base.boxes import Box, bounds
 from soundini.base.resize import shrink
 from soundini.scene.figures import distance_to_edge, pieces
 from soundini.scene.objects.cast import dilate
@@ -13,74 +19,107 @@ from soundini.scene.objects.members import Member
 from soundini.scene.objects.prompts import SCENERY, Prompt, box_of, prompts_of, share_of
 from soundini.scene.objects.shot_frames import ShotFrames
 
-_NEAR_FRAMES = 6
-"""A figure is compared with itself in this many frames before and after."""
-_MIN_DAMAGE = 0.25
-"""A figure may be hidden where its largest piece has shrunk by this fraction."""
-_MIN_PIECE_SHARE = 0.03
-_MAX_GAP_WIDTH = 0.5
-"""Maximum width of a gap through a figure, relative to the figure's longer side."""
-_MIN_NEARER = 0.04
-"""An occluder ends below the feet of the figure by at least this fraction of its height."""
-_MIN_QUALITY = 0.6
+_MAX_TRIES = 6
+"""Maximum number of clues of one figure at which SAM is asked."""
+_MIN_EDGE_LEVELS = 9.0
+"""Minimum step of colour across an upright edge, in levels of 255."""
+_MIN_HALF_SHARE = 0.04
+"""Minimum fraction of a figure that a gap cuts off."""
+_MIN_QUALITY = 0.5
 _MAX_AREA = 0.25
 """Maximum area of an occluder, as a fraction of the frame."""
 _MAX_SCENERY_SHARE = 0.6
-_MAX_TRIES = 8
-"""Maximum number of frames that are searched for the occluders of one figure."""
+"""If the parser takes more of a mask for ground or sky, it must be thin and cross the body. It may be a line on a road."""
+
+# These are in heights of the figure.
+_EDGE_LENGTH = 0.12  # both above and below the feet
+_MAX_GAP_WIDTH = 0.4
+_ANKLES = 0.15  # what touches the figure only below this is its shadow, and hides nothing that shows in water
 
 
-def find_occluders(frames: ShotFrames, member: Member, cast: Sequence[Member]) -> Iterator[list[Prompt]]:
+@dataclass(frozen=True, eq=False)
+class _Clue:
+    """Points at which an occluder may be, in a frame in which a ``figure`` stands on the row ``ground``."""
+
+    strength: float
+    points: Sequence[Prompt]
+    figure: np.ndarray
+    ground: int
+    is_gap: bool = False
+
+
+def find_occluders(
+    frames: ShotFrames, member: Member, cast: Sequence[Member]
+) -> Iterator[list[Prompt]]:
     """Yield the prompts for each thing that hides a member. The caller adds it to ``cast`` before it asks for the next."""
-    shape = frames.work_shape
-
-    def mask_at(each: Member, frame: int) -> np.ndarray:
-        return np.any([shrink(x.logits(frame), shape[::-1]) > 0 for x in each.all_objects], 0)
-
-    sizes, feet = np.zeros(len(frames)), np.zeros(len(frames))
-    for frame in range(len(frames)):
-        if found := pieces(mask := mask_at(member, frame)):
-            is_cut = mask[:, [0, -1]].any() or mask[0].any()
-            sizes[frame], feet[frame] = -1 if is_cut else found[0].sum(), box_of(mask).bottom
-    window = np.ones((2 * _NEAR_FRAMES + 1, 1))
-    usual = cv2.morphologyEx(sizes[:, None], cv2.MORPH_CLOSE, window)[:, 0]
-    damage = np.where(sizes > 0, 1 - sizes / usual.clip(1), 0)
-    lowest = cv2.dilate(feet[:, None], window)[:, 0]
-    # While a part of the figure is still seen, it shows on which side the occluder lies.
-    for frame in [n for n in np.argsort(-damage).tolist() if damage[n] > _MIN_DAMAGE][:_MAX_TRIES]:
-        taken = np.any([mask_at(each, frame) for each in cast], 0)
-        hiding = _hiding(frames, frame, mask_at(member, frame), taken, lowest[frame])
-        if hiding is not None:
-            yield prompts_of(hiding, frame)
-
-
-def _hiding(
-    frames: ShotFrames, frame: int, figure: np.ndarray, taken: np.ndarray, foot: float
-) -> np.ndarray | None:
-    """Return the mask of a thing that borders on a figure and stands nearer than it, and that is not ``taken`` yet."""
-    box, shape, sam = box_of(figure), figure.shape, frames.network.sam
-    width = round(_MAX_GAP_WIDTH * max(box.width, box.height)) | 1
-    halves = pieces(dilate(figure, 1), _MIN_PIECE_SHARE)
-    across = [cv2.dilate(x.view(np.uint8), np.ones((1, width))) for x in halves]
-    closed = cv2.morphologyEx(figure.view(np.uint8), cv2.MORPH_CLOSE, np.ones((1, width)))
-    gap = (np.sum(across, 0) > 1) & (closed > 0) & ~figure
-    is_footless = foot >= shape[0] - 1
-    # Without feet, only a gap proves that a thing is in front.
-    sides = [] if is_footless else [np.roll(figure, x, 1) & ~figure for x in (-5, 5)]
-    image = frames.pair(frame)[0]
-    for area in (gap, *sides):
-        area = area & ~dilate(taken, 1)
-        if not area.any():
+    size, clues, tried = frames.work_shape[::-1], [], []
+    for frame, image in enumerate(frames.images()):
+        figure = shrink(member.objects[0].logits(frame), size) > 0
+        if box := bounds(figure):
+            ground = box.bottom + round(member.jumps.at(frame) * len(figure))
+            found = _gap(frame, figure, box), _edge(frame, shrink(image, size), figure, box, ground)
+            clues += filter(None, found)
+    for clue in sorted(clues, key=lambda each: -each.strength):
+        frame = clue.points[0].frame
+        if len(tried) == _MAX_TRIES or any(abs(frame - n) < 2 for n in tried):
             continue
-        point = Prompt.at_peak(frame, cv2.blur(distance_to_edge(area), (1, 15)) * area)
-        found = []
-        for proposal in sam.propose(sam.encode(image), [(point.x, point.y, 1)]):
-            mask = stretch(proposal.logits, shape) > 0
-            is_nearer = box_of(mask).bottom >= min(foot + _MIN_NEARER * box.height, shape[0] - 1)
-            is_apart = mask[figure].mean() < 0.15 and 0 < mask.mean() < _MAX_AREA
-            if proposal.quality > _MIN_QUALITY and is_nearer and is_apart and taken[mask].mean() < 0.5:
-                scenery = share_of(SCENERY, frames.mattes.parts(image), shape)
-                found += [(proposal.quality, mask)] * bool(scenery[mask].mean() < _MAX_SCENERY_SHARE)
-        if found:
-            return max(found, key=lambda each: each[0])[1]
+        objects = (x for each in cast for x in each.all_objects)
+        taken = np.any([shrink(x.logits(frame), size) > 0 for x in objects], 0)
+        explained = dilate(taken & ~clue.figure, 3)
+        if not any(explained[(at := x.box(taken.shape)).y, at.x] for x in clue.points):
+            tried.append(frame)
+            if (occluder := _occluder_at(frames, clue, taken)) is not None:
+                yield prompts_of(occluder, frame)
+
+
+def _gap(frame: int, figure: np.ndarray, box: Box) -> _Clue | None:
+    if len(halves := pieces(figure, _MIN_HALF_SHARE)) < 2:
+        return None
+    reach = round(_MAX_GAP_WIDTH / 2 * box.height)
+    square = np.ones((2 * reach + 1,) * 2)
+    gap = (cv2.morphologyEx(figure.view(np.uint8), cv2.MORPH_CLOSE, square) > 0) & ~figure
+    distances = (cv2.distanceTransform((~x).view(np.uint8), cv2.DIST_L2, 3) for x in halves[:2])
+    nearness = cv2.blur(gap / (1 + np.maximum(*distances)), (1, 7)) * (distance_to_edge(gap) > 0)
+    strength = 255 * (1 + halves[1].sum() / figure.sum())  # above that of any edge
+    point = Prompt.at_peak(frame, nearness)
+    return _Clue(strength, [point], figure, box.bottom, is_gap=True) if gap.any() else None
+
+
+def _edge(frame: int, image: np.ndarray, figure: np.ndarray, box: Box, ground: int) -> _Clue | None:
+    """Find the strongest upright edge that passes the row of a figure's feet, within its columns."""
+    height, width = figure.shape
+    length = max(4, round(_EDGE_LENGTH * box.height))
+    if not length <= ground <= height - length:
+        return None
+    steps = cv2.Sobel(image, cv2.CV_32F, 1, 0, scale=1 / 4)
+    steps[dilate(figure, 1)] = 0
+    # The median ignores the texture of the ground. A post may lean by a pixel from one half to the other.
+    halves = (np.median(steps[top : top + length], 0) for top in (ground - length, ground))
+    above, below = (cv2.dilate(np.abs(x).max(1), np.ones(n)) for x, n in zip(halves, (3, 1), strict=True))
+    strengths = np.minimum(above, below).ravel()[max(0, box.x - 2) : box.right + 2]
+    column = max(0, box.x - 2) + int(strengths.argmax())
+    points = [Prompt(frame, (column + 0.5 + x) / width, ground / height) for x in (-1.5, 1.5)]
+    strength = float(strengths.max())
+    return _Clue(strength, points, figure, ground) if strength > _MIN_EDGE_LEVELS else None
+
+
+def _occluder_at(frames: ShotFrames, clue: _Clue, taken: np.ndarray) -> np.ndarray | None:
+    """Return the best mask at a clue that hides its figure, and is not ``taken`` yet."""
+    sam, figure, box = frames.network.sam, clue.figure, box_of(clue.figure)
+    image, rows = frames.pair(clue.points[0].frame)[0], np.arange(len(figure))[:, None]
+    body = dilate(figure, 2) & (rows < clue.ground - _ANKLES * box.height)
+    torso = body & (rows < box.y + 0.6 * box.height)
+    proposals = (x for at in clue.points for x in sam.propose(sam.encode(image), [(at.x, at.y, 1)]))
+    for proposal in sorted(proposals, key=lambda each: -each.quality):
+        mask = stretch(proposal.logits, figure.shape) > 0
+        if proposal.quality < _MIN_QUALITY or not 0 < mask.mean() < _MAX_AREA:
+            continue
+        own = box_of(mask)
+        is_nearer = own.bottom > min(clue.ground + _EDGE_LENGTH / 2 * box.height, len(mask) - 1)
+        crosses = clue.is_gap and max(own.width, own.height) > box.height / 2
+        if taken[mask].mean() < 0.3 and body[mask].any() and (is_nearer or crosses):
+            scenery = share_of(SCENERY, frames.mattes.parts(image), mask.shape)[mask].mean()
+            is_post = own.height > 3 * own.width and torso[mask].any()
+            if scenery < _MAX_SCENERY_SHARE or is_post:
+                return mask
     return None

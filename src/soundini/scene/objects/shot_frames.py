@@ -1,6 +1,6 @@
 """Give the code that chooses a cast the frames of one shot, and SAM to segment and follow what it finds in them."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from functools import cached_property, lru_cache
 
 import numpy as np
@@ -34,6 +34,9 @@ class ShotFrames:
     def work_shape(self) -> tuple[int, int]:
         """The height and width at which masks are compared."""
         return size_within(self.pair(0)[0].shape, WORK_SIDE)
+
+    def images(self) -> Iterator[np.ndarray]:
+        return self._reader.scenes(READ_SIDE, self._rows)
 
     def segment(self, prompts: Sequence[Prompt]) -> np.ndarray:
         """Return the logits with which :meth:`follow` would begin."""

@@ -107,6 +107,17 @@ def test_a_shot_without_a_mark_is_named(run, tmp_path):
     assert not np.any(exported(tmp_path / "masks")[FRAMES:])
 
 
+def test_a_warning_names_the_one_of_several_objects_that_it_is_about(run, tmp_path):
+    frames = np.stack(pictures())
+    frames[:6, 8:32, 120:144] = 250, 240, 30  # a square that vanishes
+    video = make.write_video(tmp_path / "two.mp4", list(frames))
+    kept = "--keep", "50,48", "--keep", "118,6,28,28@1"
+    _, printed, _ = run("mask", "export", video, "--box", "0,0,150,90", *kept, "-o", tmp_path / "m")
+    (warning,) = (line for line in printed.splitlines() if "not seen" in line)
+    assert "the object of --keep 118,6,28,28@1 is not seen" in warning
+    assert "mark it again: --keep '118,6,28,28@1;X,Y@" in warning
+
+
 def test_each_sound_has_its_own_object_and_the_recipe_keeps_them(run, ball, out):
     first = ("--end", 4, "--effect", "fire", "--object", "50,48", "--object", "not:10,10")
     assert (

@@ -100,7 +100,7 @@ def test_a_change_to_a_look_alike_is_reported_with_its_time_until_it_is_marked(m
         finish(following_marks(f"10,16,28,28{more}", reader, (96, 160), "cpu", said))
         return " ".join(map(str, said))
 
-    assert "jumps at 0.5 s, perhaps to a look-alike" in notes("")
+    assert "object 10,16,28,28 jumps at 0.5 s, perhaps to a look-alike" in notes("")
     assert "jumps at 0.5 s" in notes(";96,16,28,28@19")
     assert "jumps" not in notes(";96,16,28,28@4")
 

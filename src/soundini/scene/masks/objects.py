@@ -192,7 +192,12 @@ def following_marks(
                 )
                 raise NothingFoundError("{problems}", problems=(missed, *warnings)) from None
         raise
-    notes += warnings + _report_losses(objects, rows, option) + _report_jumps(objects, rows, option)
+    typed = Option(option, text)
+    notes += [
+        *warnings,
+        *_report_losses(objects, rows, typed),
+        *_report_jumps(objects, rows, typed),
+    ]
     return objects
 
 
@@ -257,25 +262,27 @@ def _outside(mark: Mark, footage: Footage, rows: range) -> MaskError:
     )
 
 
-def _report_losses(objects: FollowedObjects, rows: range, option: str) -> list[Message]:
+def _naming(typed: Option, further_mark: str) -> dict[str, object]:
+    """Return the values by which a warning says which object it means, and how to correct that one."""
+    corrected = replace(typed, value=f"{typed.value};{further_mark}")
+    return {"option": Option(typed.name), "marks": typed.value, "corrected": corrected}
+
+
+def _report_losses(objects: FollowedObjects, rows: range, typed: Option) -> Iterator[Message]:
     """Report when the object is missing. A kept or added object is expected only in the shots in which it is marked."""
-    footage = objects.footage
+    footage, is_region = objects.footage, typed.name == "object"
     edited = np.intersect1d(rows, np.flatnonzero(footage.is_edited)).tolist()
-    meant = [row for row in edited if option == "object" or footage.shot_of(row) in objects.shots]
+    meant = [row for row in edited if is_region or footage.shot_of(row) in objects.shots]
     unseen = np.setdiff1d(meant[:1] if footage.is_still else meant, objects.rows(Followed.seen))
     missing = runs(np.isin(np.arange(rows.stop), unseen))
     spans = [(float(footage.times[first]), float(footage.times[stop])) for first, stop in missing]
     spans = [(begin, end) for begin, end in spans if end - begin >= MIN_MISSING_SECONDS]
-    if not spans:
-        return []
-    shown = [f"{begin:.1f}-{end:.1f}" for begin, end in spans]
-    again = Option(option, f"X,Y@{sum(spans[0]) / 2:.1f}s")
-    return [
-        Message(
-            "the object is not seen at {times} s; if it is there, mark it again: {option}",
-            {"times": first_few(shown), "option": again},
+    if spans:
+        shown = [f"{begin:.1f}-{end:.1f}" for begin, end in spans]
+        yield Message(
+            "the object of {option} {marks} is not seen at {times} s; if it is there, mark it again: {corrected}",
+            {"times": first_few(shown), **_naming(typed, f"X,Y@{sum(spans[0]) / 2:.1f}s")},
         )
-    ]
 
 
 def jump_spans(rows: Sequence[int], footage: Footage) -> list[range]:
@@ -287,16 +294,13 @@ def jump_spans(rows: Sequence[int], footage: Footage) -> list[range]:
     return spans
 
 
-def _report_jumps(objects: FollowedObjects, rows: range, option: str) -> list[Message]:
+def _report_jumps(objects: FollowedObjects, rows: range, typed: Option) -> Iterator[Message]:
     """Report when a look-alike may have taken the object's place."""
     footage = objects.footage
     spans = jump_spans([row for row in objects.rows(Followed.jumps) if row in rows], footage)
-    times = [f"{float(footage.times[span.start]):.1f}" for span in spans]
-    if not times:
-        return []
-    return [
-        Message(
-            "the object jumps at {times} s, perhaps to a look-alike; if so, draw a box around it there: {option}",
-            {"times": first_few(times), "option": Option(option, f"X,Y,W,H@{times[0]}s")},
+    if times := [f"{float(footage.times[span.start]):.1f}" for span in spans]:
+        yield Message(
+            "the object of {option} {marks} jumps at {times} s, perhaps to a look-alike; "
+            "if so, draw a box around it there: {corrected}",
+            {"times": first_few(times), **_naming(typed, f"X,Y,W,H@{times[0]}s")},
         )
-    ]

@@ -50,7 +50,7 @@ from soundini.sampling.windows.plan import within_shots
 from soundini.sampling.windows.store import Progress
 from soundini.scene.footage import Footage, Seen, attach_mattes, frame_midpoints
 from soundini.scene.mattes import Mattes, MatteSource
-from soundini.scene.subject import as_figures, parsed_cast
+from soundini.scene.subject import as_figures
 from soundini.sound.hearing.looks import floods
 from soundini.sound.hearing.triggers import Trigger
 from soundini.sound.track.align import AlignedSound, PlacedSound
@@ -294,12 +294,8 @@ class Pass:
         """In a world, reduce a frame's mattes to the subject and the kept objects. Later passes read these mattes too."""
         if not (world := self._world_at(row)) or not (seen.mattes or self.region.cast):
             return seen
-        number, cast = int(self.cues.frames[row]), self.region.cast
-        figures = (
-            cast.figures(number - self.footage.frames.start, seen)
-            if cast
-            else parsed_cast(seen.layers())
-        )
+        number = int(self.cues.frames[row])
+        figures = self.region.cast_in(number - self.footage.frames.start, seen)
         placement = self.placements.of_frame(number)
         if self.region.kept is not None:
             kept = placement.kept.of_frame(number, self.region.frame_size).in_scene

@@ -12,11 +12,13 @@ from soundini.base.boxes import Box
 from soundini.base.indexed import Indexed, Picked
 from soundini.base.resize import shrink
 from soundini.rendering.placement.staging import parts_in
+from soundini.scene.figures import Figure
 from soundini.scene.footage import Seen
 from soundini.scene.masks.kept import KeptMatte
 from soundini.scene.masks.parts import mask_of_parts
 from soundini.scene.masks.spool import MaskSpool
 from soundini.scene.objects.followed_cast import FollowedCast
+from soundini.scene.subject import parsed_cast
 
 
 @dataclass(frozen=True, eq=False)
@@ -80,3 +82,7 @@ class Region:
             parts = parts_in(self.suited[row]) if self.suited else self.named
             return mask_of_parts(parts, seen), kept
         return self.masks[row], kept
+
+    def cast_in(self, row: int, seen: Seen) -> list[Figure]:
+        """Return the figures that a world keeps in a row of the footage. Without SAM, they come from the frame's mattes."""
+        return self.cast.figures(row, seen) if self.cast else parsed_cast(seen.layers())

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, field
+from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -19,7 +20,7 @@ from soundini.cli.options import (
     Output,
     flag_assignments,
 )
-from soundini.config.presets import load_preset, override
+from soundini.config.presets import PIPELINE, load_preset, override
 from soundini.editing.request.edit import EditRequest, MaskRequest
 from soundini.editing.request.mattes import with_mattes
 from soundini.editing.request.own_files import claiming
@@ -47,7 +48,8 @@ class _MaskCommand:
                 example=example,
             )
         edge = ["region.feather=0"] if asked.region else []  # edits do not feather parts either
-        recipe = override(load_preset("fast"), [*edge, *flag_assignments(self.mask_flags)])
+        preset = PIPELINE if asked.whole_frame and find_spec("torch") else "fast"  # for a world
+        recipe = override(load_preset(preset), [*edge, *flag_assignments(self.mask_flags)])
         start, end = self.clip.start, self.clip.end
         return EditRequest(
             video=self.clip.video, output=output, mask=asked, recipe=recipe, start=start, end=end
@@ -66,7 +68,7 @@ def _making_masks(
     from soundini.scene.masks.spool import MaskSpool
 
     request = with_mattes(request, notes)
-    if request.mask.region:
+    if request.mask.region or request.recipe.samples_frames:
         print_line("mattes", request.recipe.mattes)
     with closing(MaskSpool()) as spool:
         with preparation_status() as show, open_footage(request.video) as video:
@@ -75,13 +77,13 @@ def _making_masks(
                 spool.add(mask)
                 show(MaskMade(len(spool), clip.length))
         yield video.info, clip.reader, spool
-    for note in notes:
+    for note in dict.fromkeys(notes):
         print_warning(note)
 
 
 @dataclass(frozen=True)
 class MaskPreview(_MaskCommand):
-    """Draw the mask over a few frames.
+    """Draw the mask over a few frames. With --whole-frame, it leaves out what stays in a world.
 
     For example: soundini mask preview in.mp4 --ellipse 0.5,0.5,0.2,0.3 -o overlay.png
     """

@@ -10,6 +10,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from functools import cache
+from itertools import repeat
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -19,6 +20,7 @@ from soundini.editing.edit import FileEdit
 from soundini.editing.edited_frames import find_edited
 from soundini.editing.masks.given import GivenMasks
 from soundini.editing.masks.requested import MaskMaker
+from soundini.editing.masks.world import world_masks
 from soundini.editing.passes import Pass, plan_pass, track_of
 from soundini.editing.reach import Reach
 from soundini.editing.regions import RegionSource, has_world, shows_only_flames
@@ -42,10 +44,11 @@ from soundini.media.spherical import spherical_title
 from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo, kept_pixel_format, written_fields
 from soundini.models.config import EMBEDDED
-from soundini.models.pack import Pack
+from soundini.models.pack import Pack, embedded_pack
 from soundini.models.ready import READY_PACK, find_ready
 from soundini.models.store import LAPTOP_PACKS
 from soundini.rendering.cues.sheet import shown_classes
+from soundini.rendering.placement.staging import WORLD, makes_worlds
 from soundini.scene.fine_mattes import FineMattes
 from soundini.scene.footage import Footage, footage_reader, frame_midpoints
 from soundini.scene.masks.clip import ClipToMask
@@ -350,14 +353,24 @@ def making_masks(
 ) -> Generator[MaskMade, None, tuple[ClipToMask, Iterator[np.ndarray]]]:
     """Return the masks of a request's first sound, without reading any audio. A video must stay open while they are read.
 
+    If the recipe samples, the whole frame is taken for a world, and its masks leave out the cast.
+
     Args:
         side: maximum side length of a video's masks, in pixels.
     """
     clip = clip_of(request, source, Reading(side=side)) if isinstance(source, Video) else source
     (maker := MaskMaker(clip, request.recipe, notes)).check(request.mask)
-    yield from _refining_mattes(request, clip)
-    masks = yield from maker.making(request.mask)
-    return clip, masks.edited()
+    is_world = request.mask.whole_frame and makes_worlds(request.recipe)
+    yield from _refining_mattes(request, clip, is_world=is_world)
+    if not is_world:
+        return clip, (yield from maker.making(request.mask)).edited()
+    footage = yield from clip.reading()
+    regions = RegionSource(maker, request.mask, embedded_pack, None, ())
+    region = yield from regions.reading((WORLD,) * len(footage.frames))
+    if region.cast is None:
+        notes.append(_WITHOUT_TRANSFORMERS if lacks_library() else _WITHOUT_SAM)
+    masks = world_masks(region, footage, clip.pictures())
+    return clip, repeat(next(masks), len(footage.frames)) if footage.is_still else masks
 
 
 def clip_of(request: EditRequest, video: Video, reading: Reading) -> ClipToMask:

@@ -29,6 +29,7 @@ from soundini.web.form import EditForm
 from soundini.web.job_routes import add_job_routes
 from soundini.web.limits import Limits
 from soundini.web.replies import (
+    Language,
     Owner,
     file_reply,
     image_reply,
@@ -324,6 +325,7 @@ def _add_object_routes(router: APIRouter, service: EditService) -> None:
         """Show where the first sound of a form acts in frame ``at``: a small grey picture, white inside.
 
         An ``object`` needs no sound. Its outline is available at once in marked frames, and in other frames after tracking.
+        The outline of a sampled ``whole_frame`` leaves out what stays, and waits until that is followed.
         """
         # Fine outlines take seconds each, and are not made for somebody who has left while waiting.
         async with one_fine_outline if fine else nullcontext():
@@ -332,15 +334,17 @@ def _add_object_routes(router: APIRouter, service: EditService) -> None:
             return image_reply(await run_in_threadpool(service.outline, owner, form, fine=fine))
 
     @router.post("/followings", tags=["looking first"], response_class=StreamingResponse)
-    async def follow(request: Request, owner: Owner, form: EditForm) -> StreamingResponse:
-        """Follow the ``object`` of a form through its part, and stream the progress as JSON lines.
+    async def follow(
+        request: Request, owner: Owner, language: Language, form: EditForm
+    ) -> StreamingResponse:
+        """Follow the ``object`` of a form, or what stays in its sampled ``whole_frame``, and stream the progress as JSON lines.
 
         A line has the ``share`` that is done, and the stretches of frames that are ``followed`` and in which it is ``lost``,
-        and its ``jumps``. If the object is not found, the last line is that problem. Close the connection to stop; what is done
-        is kept, and jobs reuse it.
+        its ``jumps``, and ``notes``. If the object is not found, the last line is that problem. Close the connection to stop;
+        what is done is kept, and jobs reuse it.
         """
         return await streamed_reply(
-            service.follow(owner, form),
+            service.follow(owner, form, language.text),
             lambda progress: f"{progress.model_dump_json()}\n".encode(),
             "application/x-ndjson",
             partial(problem_line, request.scope),

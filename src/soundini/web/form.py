@@ -244,6 +244,11 @@ class EditForm(FurtherSound):
         return any(sound.generate for sound in self.all_sounds)
 
     @property
+    def may_be_world(self) -> bool:
+        """Whether the first sound gets the whole frame and the paper's method."""
+        return self.whole_frame and self.generate
+
+    @property
     def _drawing_preset(self) -> str:
         """The preset of the sounds that do not get the paper's method."""
         is_for_sampling = self.is_generated and self.preset not in PLAIN_PRESETS

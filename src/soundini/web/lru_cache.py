@@ -11,7 +11,9 @@ class LruCache[Item]:
         self.items: dict[Hashable, Item] = {}
 
     def get_or_make(self, key: Hashable, make: Callable[[], Item]) -> Item:
-        item = self.items[key] if key in self.items else make()
+        return self.put(key, self.items[key] if key in self.items else make())
+
+    def put(self, key: Hashable, item: Item) -> Item:
         others = [(other, cached) for other, cached in self.items.items() if other != key]
         self.items = dict([*others, (key, item)][-self._size :])
         return item

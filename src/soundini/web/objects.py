@@ -5,7 +5,7 @@ range of frames. Tracking uses SAM if it is installed, and falls back to the obj
 """
 
 import threading
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field
 from functools import cache, partial
@@ -236,16 +236,28 @@ class Objects:
         reader = footage_reader(info, *trace.key[1:], self._models, footage)
         size = info.height, info.width
         steps = following_marks(trace.marks, reader, size, self._device, [], on_shot)
-        with closing(steps):
+        with closing(self.in_turn(steps)) as turns:
             while not trace.is_done:
-                with self._following:  # one tracking step at a time, across all visitors
-                    step = next(steps, None)
+                step = next(turns, None)
                 if add_stored() and step is not None and step.total:
                     yield trace.progress(min(0.99, step.frames / step.total))
                 if step is None:
                     trace.jumps = _jumps(shots, footage)
                     _finish(trace, footage, added)
         yield trace.progress(1.0)
+
+    def in_turn[Step, Result](
+        self, steps: Generator[Step, None, Result]
+    ) -> Generator[Step, None, Result]:
+        """Pass on the steps of tracking, and take only one at a time, across all visitors."""
+        with closing(steps):
+            while True:
+                try:
+                    with self._following:
+                        step = next(steps)
+                except StopIteration as end:
+                    return end.value
+                yield step
 
 
 def _jumps(shots: dict[range, Followed], footage: Footage) -> tuple[range, ...]:

@@ -8,7 +8,7 @@ import os
 import threading
 import time
 from collections import deque
-from collections.abc import Generator, Iterator
+from collections.abc import Callable, Generator, Iterator
 from contextlib import closing, contextmanager, suppress
 from dataclasses import asdict, replace
 from functools import cached_property, partial
@@ -17,15 +17,19 @@ from pathlib import Path
 import numpy as np
 
 from soundini.base.files import home_folder
+from soundini.base.generators import finish, map_events
 from soundini.config.presets import PIPELINE
+from soundini.editing.edit import FileEdit
+from soundini.editing.inputs import Reading, reading_edit
+from soundini.editing.masks.world import world_masks
 from soundini.editing.models import ModelCache, load_listener
 from soundini.editing.overview import Overview
 from soundini.editing.request import mattes
 from soundini.editing.request.edit import EditRequest, is_sampled, preset_for
 from soundini.editing.request.unread import refuse_unused_settings
 from soundini.effects.registry import all_effects, find_effect
-from soundini.errors import ConfigError, ModelError, SoundiniError, UnheardError
-from soundini.events import EditDone, FileDone
+from soundini.errors import ConfigError, Message, ModelError, SoundiniError, UnheardError
+from soundini.events import EditDone, FileDone, MaskMade
 from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack, embedded_pack
 from soundini.models.ready import find_ready
@@ -37,7 +41,7 @@ from soundini.sound.track.deciding import meanings
 from soundini.sound.track.names import labelled_shares
 from soundini.web.browser_copies import PREVIEW_SIDE
 from soundini.web.downloads import ModelDownload, refuse_while_installing, require_paper
-from soundini.web.edit_requests import job_label
+from soundini.web.edit_requests import frames_in_scope, job_label
 from soundini.web.errors import blaming, hiding_paths, without_paths
 from soundini.web.estimates import Estimator
 from soundini.web.examples import Examples
@@ -48,6 +52,7 @@ from soundini.web.job_runner import run_job
 from soundini.web.jobs import FOR_EVER, JobQueue, Keep
 from soundini.web.limits import Limits
 from soundini.web.live_job import JobEvent, LiveJob
+from soundini.web.lru_cache import LruCache
 from soundini.web.materials import Materials, find_material
 from soundini.web.objects import Objects, Trace
 from soundini.web.overlays import Overlays
@@ -59,6 +64,10 @@ from soundini.web.stored_samples import has_samples, write_sample_list
 from soundini.web.uploads import ID, Uploads, lock_folder, owner_folder
 from soundini.web.views import Following, Heard, Marks, MatteChoice, PassageView, Price
 from soundini.web.ways import as_preview, with_way, without_silence
+
+_KEPT_WORLDS = 4
+"""Number of prepared worlds that are kept for their outlines."""
+_AWAITS_MODELS = Message("what stays in the world is shown once the models are downloaded")
 
 
 class EditService(ResultService):
@@ -101,6 +110,7 @@ class EditService(ResultService):
             self._estimator = Estimator(self.models, has_own_prior=bool(prior))
             self._packs = ModelCache()
             self._objects = Objects(PREVIEW_SIDE, self.models, self.device)
+            self._worlds = LruCache[FileEdit](_KEPT_WORLDS)
             self._player = FramePlayer(self._open, self.models, self._estimator.learn_from_preview)
             # Fine mattes have a player of their own, so that no change waits for the large parser.
             self._fine_player = FramePlayer(self._open, self.models, mattes="fine")
@@ -218,11 +228,44 @@ class EditService(ResultService):
             self.load_object_network()
             return self._objects.mark_for(edit.part[0], form.object or "")
 
-    def follow(self, owner: str, form: EditForm) -> Generator[Following]:
-        """Track the object of a form through its part, and yield the progress. The form needs no sound."""
-        edit = self.resolve(owner, form)
-        with hiding_paths(edit.labels), blaming("object"):
-            yield from self._follow(self._trace(edit, form.object))
+    def follow(
+        self, owner: str, form: EditForm, phrase: Callable[[Message], str] = str
+    ) -> Generator[Following]:
+        """Track the object of a form, which needs no sound, or the cast of its world, and yield the progress."""
+        edit = self._resolve_as_job(owner, form) if form.whole_frame else self.resolve(owner, form)
+        if not edit.form.may_be_world:
+            with hiding_paths(edit.labels), blaming("object"):
+                yield from self._follow(self._trace(edit, form.object))
+        elif not self.clip.is_ready():
+            yield Following(share=1, notes=(phrase(_AWAITS_MODELS),))
+        else:
+            world = yield from map_events(self._preparing_world(edit), _progress_of)
+            self._worlds.put(_world_key(edit), world)
+            frames = world.frames[0], world.frames[-1] + 1
+            yield Following(share=1, followed=(frames,), notes=tuple(map(phrase, world.notes)))
+
+    def _preparing_world(self, edit: ResolvedForm) -> Generator[MaskMade, None, FileEdit]:
+        """Plan a form as its job will. So the cast is the same, and the job finds its mattes in the store."""
+        refuse_incomplete(edit.form)
+        edit.check_masks()
+        self._materials(edit)
+        with self.uploads.scratch_folder() as scratch:
+            labels = edit.labels | {scratch: "", self.folder: ""}
+            with hiding_paths(labels):
+                request = edit.request(scratch)
+                load, small = partial(self._open, request), Reading(side=PREVIEW_SIDE)
+                world = yield from self._objects.in_turn(reading_edit(request, load, small))
+        return replace(world, notes=tuple(without_paths(x, labels) for x in world.notes))
+
+    def _outline_world(self, edit: ResolvedForm) -> np.ndarray:
+        preparing = self._preparing_world(edit)
+        world = self._worlds.get_or_make(_world_key(edit), partial(finish, preparing))
+        region, footage = world.passes[0].region, world.passes[0].footage
+        at = frames_in_scope(edit.form.model_copy(update={"scope": "frame"}), footage.frames).start
+        row = at - footage.frames.start
+        with hiding_paths(edit.labels):
+            (frame,) = world.cut([row], neighbours=False).sources()
+            return next(world_masks(region, footage, [frame.rgb], row))
 
     def _follow(self, trace: Trace) -> Iterator[Following]:
         if not trace.is_done:
@@ -248,15 +291,18 @@ class EditService(ResultService):
         ]
 
     def outline(self, owner: str, form: EditForm, *, fine: bool = False) -> np.ndarray:
-        """Return the mask of the first sound in frame ``form.at``, ``uint8 [H, W]``, without waiting for tracking."""
-        if form.sound or form.effect or form.description:
-            first = self._resolve_as_job(owner, form).form.per_sound[0]
-            with self._preview(owner, first, draft=True, is_shown=False) as preview:
-                matte = (self._fine_player if fine else self._player).region(preview)
-        else:
+        """Return the mask of the first sound in frame ``form.at``, ``uint8 [H, W]``, without waiting for an object."""
+        if not (form.sound or form.effect or form.description):
             edit = self.resolve(owner, form)
             with hiding_paths(edit.labels):
                 matte = self._trace(edit, form.object).matte(form.at)
+        elif (edit := self._resolve_as_job(owner, form)).form.may_be_world:
+            matte = self._outline_world(edit)
+        else:
+            with self._preview(
+                owner, edit.form.per_sound[0], draft=True, is_shown=False
+            ) as preview:
+                matte = (self._fine_player if fine else self._player).region(preview)
         return np.rint(255.0 * matte).astype(np.uint8)
 
     def named_parts(self, owner: str, form: EditForm) -> np.ndarray:
@@ -511,3 +557,12 @@ class EditService(ResultService):
             recipe = preset_for(self.models, "fast")
             request = EditRequest(video=Path(), output=Path(), models=self.models, recipe=recipe)
             self._estimator.calibrate(self._open(self._on_queue_device(request)))
+
+
+def _world_key(edit: ResolvedForm) -> tuple[str, str]:
+    return edit.owner, edit.form.model_dump_json(exclude={"at"})
+
+
+def _progress_of(step: MaskMade) -> Following:
+    is_counted = step.is_following and step.total
+    return Following(share=min(0.99, step.frames / step.total) if is_counted else 0)

@@ -269,12 +269,14 @@ class Following(JsonRecord):
 
     share: float
     """Of the work that is done, 0 to 1."""
-    followed: tuple[tuple[int, int], ...]
+    followed: tuple[tuple[int, int], ...] = ()
     """The stretches that have been looked at."""
-    lost: tuple[tuple[int, int], ...]
+    lost: tuple[tuple[int, int], ...] = ()
     """Those in which it is not seen."""
     jumps: tuple[tuple[int, int], ...] = ()
     """Those in which it may have changed to a look-alike. They are known when all is done."""
+    notes: tuple[str, ...] = ()
+    """The warnings about a world, such as of a large figure that it leaves out. They too come when all is done."""
 
 
 class ClipView(JsonRecord):

@@ -1,10 +1,11 @@
 // Say what the open bar shows at the playhead, and where. A click opens the picker, and one on another guess corrects the passage.
 import { atPlayhead, awaitsPlan, choosePicture, instantOf } from "./corrections.js";
 import { draft, watch } from "./draft.js";
-import { brief, childrenOf, make, makeButton, text } from "./dom.js";
+import { brief, childrenOf, icon, ICONS, make, makeButton, text } from "./dom.js";
 import { generates, isRecording, materialName, soundName } from "./effects.js";
 import { isPlanned } from "./generated.js";
 import { watchHeard } from "./heard.js";
+import { isWhole, setWhole } from "./layers.js";
 import * as picker from "./picker.js";
 import { arrowOf, guessName, pictureName, sampleOf } from "./pictures.js";
 import { watchPlan } from "./plan.js";
@@ -20,10 +21,15 @@ const card = makeButton(
   make("span", { class: "card-words" }, when, what, where),
   action,
 );
+const whole = makeButton(
+  { class: "whole-frame", title: text("paint.whole_info"), onclick: () => setWhole(!isWhole()) },
+  icon(ICONS.world),
+  make("span", {}, text("paint.whole")),
+);
 const question = make("span", { class: "field-name" });
 const chips = make("span", { class: "guess-chips" });
 const guessed = make("div", { class: "guesses", role: "group", "aria-label": text("heard.title") }, question, chips);
-export const element = make("div", { class: "plan" }, card, guessed);
+export const element = make("div", { class: "plan" }, card, whole, guessed);
 
 const showInstant = ({ kind, name }) => {
   lookOf(kind, name, "", look);
@@ -68,6 +74,7 @@ export const start = () => {
   if (instant) showInstant(instant);
   else showPassage(passage);
   showGuesses(passages[place]);
+  whole.ariaPressed = String(isWhole());
   element.ariaBusy = String(awaitsPlan());
 };
 watch(null, start);

@@ -2,6 +2,7 @@
 import { get, orElse, post } from "./api.js";
 import { askingFor } from "./asking.js";
 import { allowSounds } from "./audios.js";
+import { castNow, watchCast } from "./cast.js";
 import { choose, choosing, watchChoosing } from "./choosing.js";
 import { toGenerate } from "./corrections.js";
 import { change, changeRows, draft, facts, openRow, rows, watch } from "./draft.js";
@@ -127,7 +128,7 @@ const show = () => {
   time.textContent = price.seconds && !isBusy ? duration(price.seconds) : "";
   button.classList.toggle("strong", !isTried());
   hint.textContent = text(generatedFilm() ? "paper.made" : "paper.about");
-  const warned = (generatedFilm()?.summary.warnings ?? []).map(sentence);
+  const warned = (generatedFilm()?.summary.warnings ?? castNow()?.notes ?? []).map(sentence);
   warnings.hidden = !warned.length;
   if (warnings.textContent !== warned.join("")) warnings.replaceChildren(...warned.map((one) => make("li", {}, one)));
 };
@@ -156,6 +157,7 @@ watch(null, (names) => {
   isChanged ||= names.includes("repairs") || names.includes("strength");
 });
 watchChoosing(prepare);
+watchCast(show);
 // Speech and silence have no picture of their own.
 export const setNeedsWords = (needs) => {
   needsWords = needs;

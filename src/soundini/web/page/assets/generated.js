@@ -59,11 +59,13 @@ export const heeds = (row, setting) => {
 };
 export const heededSettings = (row) =>
   Object.fromEntries(Object.entries(row.effectSettings).filter(([name]) => heeds(row, name)));
+// A drawn effect would keep the old scenery and everybody in it, so a world shows its outline instead.
+const sketchOf = (passage) => (passage?.place === "world" ? "" : passage?.sketch);
 // Until a sound is generated, drawn effects with the same subjects stand in for it. Words have none, nor have most pictures.
 export const sketched = (row) => {
   if (!isPlanned(row) || row.description || (row.generate && isReady(row))) return row;
   const passages = planOf(row) ?? [];
-  const effects = passages.map(({ sketch }) => sketch || "none");
+  const effects = passages.map((passage) => sketchOf(passage) || "none");
   const heardAs = timelineOf(row, passages, effects);
   return { ...row, description: null, generate: false, heardAs, effectSettings: heededSettings(row) };
 };
@@ -73,4 +75,4 @@ export const asGenerated = (row) =>
     : row;
 // Return whether a row has nothing to show in a frame until it is generated.
 export const lacksSketch = (row, frame = draft.frame) =>
-  isPlanned(row) && !shownFilm() && Boolean(row.description || !passageAt(row, timeOf(frame + 0.5))?.sketch);
+  isPlanned(row) && !shownFilm() && Boolean(row.description || !sketchOf(passageAt(row, timeOf(frame + 0.5))));

@@ -35,10 +35,8 @@ export const onlyParts = (layers = draft.layers) =>
   layers[0].items.every((item) => item.tool === "part");
 
 export const isWhole = (row = draft) => !row.object && namesIn(row.layers[0]).includes(WHOLE);
-export const toggleWhole = () => {
-  const items = [{ tool: "part", name: WHOLE, frame: draft.frame }];
-  change({ object: "", track: false, layers: isWhole() ? [] : [{ frame: draft.frame, base: null, items }] });
-};
+export const WHOLE_LAYERS = [{ frame: 0, base: null, items: [{ tool: "part", name: WHOLE, frame: 0 }] }];
+export const setWhole = (isOn) => change({ object: "", track: false, layers: isOn ? WHOLE_LAYERS : [] });
 
 // Return the layer that applies to a frame.
 export const layerAt = (frame, layers = draft.layers) => {
@@ -172,15 +170,8 @@ export const paintLayer = async (canvas, video, layer, stroke) => {
   if (base) pen.drawImage(base, 0, 0, canvas.width, canvas.height);
   items.forEach((item, i) => {
     if (item.points) return trace(pen, item);
-    if (item.name === WHOLE)
-      return trace(pen, {
-        tool: "box",
-        points: [
-          [0, 0],
-          [canvas.width, canvas.height],
-        ],
-      });
     pen.globalCompositeOperation = "source-over";
+    if (item.name === WHOLE) return pen.fillRect(0, 0, canvas.width, canvas.height);
     return pictures[i] && pen.drawImage(pictures[i], 0, 0, canvas.width, canvas.height);
   });
   pen.globalCompositeOperation = "source-over";

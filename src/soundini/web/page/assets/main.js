@@ -2,6 +2,7 @@
 import * as audios from "./audios.js";
 import * as bars from "./bars.js";
 import * as card from "./card.js";
+import * as cast from "./cast.js";
 import * as compare from "./compare.js";
 import { spoken } from "./done.js";
 import { make, makeButton, text } from "./dom.js";
@@ -92,7 +93,7 @@ for (const part of [
   compare,
 ])
   part.start();
-for (const work of [live, spared, hearing, heard, reading, planning, following, edit, status]) work.start();
+for (const work of [live, spared, hearing, heard, reading, planning, following, cast, edit, status]) work.start();
 refreshAll().then(() => [generate, download].forEach((part) => part.goOn()));
 if (dropped.size) notice.say(text("draft.dropped", { names: [...dropped].join(", ") }));
 else if (!draft.video) takeIn([]); // asks for what is still missing

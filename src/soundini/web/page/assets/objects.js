@@ -1,6 +1,7 @@
 // Click an object, and choose what happens to it. It becomes the region of its bar, joins that, or is kept from it.
 import { orElse, outline, post, roughOutline } from "./api.js";
 import { askingFor } from "./asking.js";
+import * as cast from "./cast.js";
 import { chooseEffect } from "./corrections.js";
 import {
   change,
@@ -84,6 +85,10 @@ export const regionAt = async (at, signal) => {
   const isOpen = (row, place) => place === draft.row;
   const passage = isPlanned(draft) && passageAt(draft, timeOf(at + 0.5));
   if ((isPlanned(draft) && !passage?.place) || !isInStretch(at)) return null;
+  if (cast.isWorld(draft) && passage.place === "world") {
+    const { form, followed = [] } = cast.castNow() ?? {};
+    return followed.length ? outline({ ...form, at }, true, signal).then(read, orElse(null)) : null;
+  }
   const form = await wholeForm("all", passage ? { description: null, generate: false, heardAs: "" } : {}, isOpen);
   return outline(
     { ...narrowed(form), ...(passage && asDrawn(passage, form)), at },
@@ -219,7 +224,9 @@ const sam = askingFor("sam", () => {
   finer.hidden = true;
   askedFor = "";
   outlines.clear();
+  cast.forget();
   following.again();
+  cast.start();
   drawAgain();
 });
 export const { element: asking } = sam;

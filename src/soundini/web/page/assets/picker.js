@@ -11,14 +11,15 @@ import {
   isOneOfSeveral,
 } from "./corrections.js";
 import { draft } from "./draft.js";
-import { brief, childrenOf, ICONS, make, makeButton, makeTool, text } from "./dom.js";
+import { brief, childrenOf, icon, ICONS, make, makeButton, makeTool, text } from "./dom.js";
 import { effectOf, effects, generates, isRecording, materialName, materials, soundName } from "./effects.js";
+import { isWhole, setWhole } from "./layers.js";
 import { pictureName, pictures, sampleOf } from "./pictures.js";
 import { watchPlan } from "./plan.js";
 import { lookOf, markChosen, tile, tileGroup } from "./tiles.js";
 
 const NOTHING = { picture: "", word: "none", effect: "", classes: [] };
-const entries = []; // {button, value, kind, names, words}; the kind is "pictures", "effects" or "materials"
+const entries = []; // {button, value, kind, names, words}; the kind is "pictures", "effects", "materials" or "whole"
 const title = make("h2", { id: "picker-title" });
 const asks = text(generates ? "picker.search" : "picker.search_instant");
 const search = make("input", {
@@ -75,13 +76,25 @@ const add = (kind, value, names, classes, choose) => {
   Object.assign(button, { value, title: classes.join("; ") }).dataset.kind = kind;
   entries.push({ button, value, kind, names, words: wordsOf([...names, ...classes].join()) });
 };
+// The whole frame is found only by its names. If the bar shows nothing yet, that is asked next.
+const takeWhole = () => {
+  setWhole(true);
+  if (draft.sound) return element.close();
+  search.value = "";
+  list();
+  return search.focus();
+};
+const whole = tile(text("paint.whole"), make("span", { class: "sample" }, icon(ICONS.world)), takeWhole);
+const wholeNames = text("picker.whole_names").split(", ");
+whole.title = text("paint.whole_info");
+entries.push({ button: whole, value: null, kind: "whole", names: wholeNames, words: wordsOf(wholeNames.join()) });
 // Each typed word has to begin a word of an entry. Whole words count more, and a whole name most.
 const fitOf = ({ names, words }) => {
   const typed = wordsOf(search.value);
   const stems = typed.map((word) => word.replace(/(?<=...)s$/, ""));
   if (!stems.every((stem) => words.some((word) => word.startsWith(stem)))) return 0;
-  const isWhole = typed.every((word, i) => words.includes(word) || words.includes(stems[i]));
-  return 1 + isWhole + names.includes(typed.join(" "));
+  const isExact = typed.every((word, i) => words.includes(word) || words.includes(stems[i]));
+  return 1 + isExact + names.includes(typed.join(" "));
 };
 const isChosen = ({ kind, value }) => {
   const [passages, place] = atPlayhead();
@@ -94,7 +107,9 @@ const list = () => {
   const [passages, place] = atPlayhead();
   const hasRecording = isRecording(draft.sound);
   const isOffered = ({ kind, value }) =>
-    kind !== "pictures" || (onlyInstant.ariaPressed === "false" && Boolean(value || hasRecording));
+    kind === "whole"
+      ? wordsOf(search.value).length > 0
+      : kind !== "pictures" || (onlyInstant.ariaPressed === "false" && Boolean(value || hasRecording));
   const shareOf = ({ kind, value }) =>
     hasRecording
       ? (kind !== "materials" && passages[place]?.guesses.find(({ picture }) => picture === value)?.share) || 0
@@ -103,7 +118,9 @@ const list = () => {
   const replacesAll = ({ kind }) => Number(kind === "materials" && isOneOfSeveral([passages, place]));
   found.sort((a, b) => replacesAll(a) - replacesAll(b) || fitOf(b) - fitOf(a) || shareOf(b) - shareOf(a));
   grid.replaceChildren(...found.map(({ button }) => button));
-  markChosen(grid, (button) => isChosen({ kind: button.dataset.kind, value: button.value }));
+  markChosen(grid, (button) =>
+    button === whole ? isWhole() : isChosen({ kind: button.dataset.kind, value: button.value }),
+  );
   question.hidden = true;
   own.hidden = !generates || !search.value.trim();
   own.classList.toggle("strong", !found.length);

@@ -14,6 +14,7 @@ import {
   targetOf,
   text,
 } from "./dom.js";
+import { castNow, isWorld, watchCast } from "./cast.js";
 import { choose, choosing, watchChoosing } from "./choosing.js";
 import { isRefined, mattes } from "./edit.js";
 import * as following from "./following.js";
@@ -32,7 +33,6 @@ import {
   namesIn,
   onlyParts,
   paintLayer,
-  toggleWhole,
 } from "./layers.js";
 import { watchPlan } from "./plan.js";
 import { plays, toggle } from "./playback.js";
@@ -92,11 +92,6 @@ const follow = makeButton(
   { class: "small", title: text("mask.track_info"), onclick: () => change({ track: !draft.track }) },
   text("mask.track"),
 );
-const whole = makeButton(
-  { class: "small", title: text("paint.whole_info"), onclick: toggleWhole },
-  icon(ICONS.world),
-  make("span", {}, text("paint.whole")),
-);
 const leave = () => choose(false);
 const done = makeButton({ class: "small", onclick: leave });
 const toolGroup = make("div", { class: "group" }, ...tools.values());
@@ -111,7 +106,6 @@ export const element = make(
     { class: "row tools", role: "toolbar", "aria-label": text("paint.tools") },
     size,
     follow,
-    whole,
     toolGroup,
     clearButton,
     zoomButton,
@@ -167,7 +161,7 @@ let isOutlined = false;
 const showsEdit = () => shownFilm() || (isReady(sketched(draft)) && !lacksSketch(draft));
 const isShaded = () => Boolean(draft.video) && (choosing || !draft.sound || !showsEdit());
 const placesItself = () => !draft.object && !draft.layers.length && draft.description === null;
-/** @type {{picture: HTMLCanvasElement, items: object[]} | null} the region as the server found it, and the strokes since */
+/** @type {{picture: HTMLCanvasElement, items: object[], world: number | null} | null} the region as the server found it, and the strokes since */
 let found = null;
 /** @type {AbortController | null} aborts the request that is no longer needed */
 let looking = null;
@@ -186,12 +180,16 @@ const look = async () => {
   const isAutomatic = !draft.object && !draft.layers.length;
   const isFine = onlyParts() && !isWhole() && mattes === "fine"; // the parts that the page knows are the quick ones
   const isWished = choosing || (lacksSketch(draft) && isRefined());
-  const isAsked = isWanted(draft) && (draft.repairs.length || (isWished && (isAutomatic || isFine || isCarried())));
+  const isKnownThere = draft.repairs.length || isWorld(draft);
+  const isAsked = isWanted(draft) && (isKnownThere || (isWished && (isAutomatic || isFine || isCarried())));
   setLooking(isShaded() && !found);
   const picture = isShaded() && (await (isAsked ? objects.regionAt : objects.pictureAt)(draft.frame, signal));
   if (signal.aborted) return;
   setLooking(false);
-  found = picture ? { picture, items: [] } : null;
+  // After a repair, a world's outline takes a while. Meanwhile the last one of this frame stays.
+  const world = isShaded() && isWorld(draft) ? draft.frame : null;
+  const isAwaited = world !== null && found?.world === world && castNow()?.share !== 1;
+  if (!isAwaited) found = picture ? { picture, items: [], world } : null;
   redraw();
 };
 const lookSoon = debounce(look, 150);
@@ -346,7 +344,7 @@ const chip = (name) =>
 const advice = (layer) => {
   if (objects.picked) return text("object.fate");
   if (objects.isRepaired && isOutlined) return text("object.check");
-  if (isWhole()) return text("paint.whole_info");
+  if (isWorld(draft) && !isOutlined) return text("paint.whole_info");
   if (isOutlined && draft.sound && (tool === "choose" || isRepair(tool))) return text("paint.repair");
   if (draft.object && isOutlined) return text("object.fate");
   if (draft.object) return text(following.knownNow()(draft.frame) ? "object.again" : "object.not_yet");
@@ -365,10 +363,8 @@ const showTools = () => {
   size.hidden = !paints();
   clearButton.disabled = !layer && !draft.object && draft.repairs.every(({ frame }) => frame !== draft.frame);
   follow.setAttribute("aria-pressed", String(draft.track));
-  whole.setAttribute("aria-pressed", String(isWhole()));
-  whole.hidden = Boolean(objects.picked);
   follow.hidden = !layer || onlyParts();
-  button.classList.toggle("is-set", !clearButton.disabled || draft.repairs.length > 0);
+  button.classList.toggle("is-set", (!clearButton.disabled && !isWhole()) || draft.repairs.length > 0);
   objects.fates.hidden = !isOutlined || !draft.object || Boolean(draft.sound) || objects.isRepaired || Boolean(notice);
   const names = namesIn(layer);
   if (chosen.dataset.names !== String(names)) chosen.replaceChildren(...names.map(chip));
@@ -397,6 +393,7 @@ watch(null, followEdit);
 watchJobs(followEdit);
 watchHeard(followEdit);
 watchPlan(look);
+watchCast(() => castNow()?.share === 1 && look());
 objects.watchMattes(look);
 following.watchFollowing(
   () => isShaded() && (!isOutlined || draft.repairs.length) && following.knownNow()(draft.frame) && lookSoon(),

@@ -2,6 +2,7 @@
 import { addRow, change, draft, NO_EFFECT, rows } from "./draft.js";
 import { isSynthetic } from "./effects.js";
 import { placeBar } from "./first-bar.js";
+import { isWhole, WHOLE_LAYERS } from "./layers.js";
 import { complain } from "./problems.js";
 import { spanFor, synthetic } from "./synthetic.js";
 import { claim } from "./uploads.js";
@@ -11,16 +12,17 @@ const NEW_SOUND = { ...NO_EFFECT, offset: 0, points: [], loop: false };
 
 // Speech is kept under the new sound, unless only the video's own or none was asked for.
 const audioOfNewVideo = () => (["guide", "mix"].includes(draft.audio) ? "auto" : draft.audio);
-// A new video keeps the sounds and settings, but not the masks, unless those came before any video.
+// A new video keeps the sounds, the settings and the whole frame, but not the masks, unless those came before any video.
 export const setVideo = (file) => {
-  const masks = draft.video ? { layers: [], track: false } : {};
-  const anywhere = { ...masks, object: "", repairs: [], offset: 0, place: "", times: null };
+  const masks = (row) => draft.video && { layers: isWhole(row) ? WHOLE_LAYERS : [], track: false };
+  const anywhere = { object: "", repairs: [], offset: 0, place: "", times: null };
   const hasSound = ({ sound }) => sound?.id !== "self" || file.facts.has_sound;
   const stays = ({ sound, span }) => sound && sound.id !== "self" && !(span?.[0] >= file.facts.seconds);
-  const others = draft.others.filter(stays).map((row) => ({ ...row, ...anywhere }));
+  const others = draft.others.filter(stays).map((row) => ({ ...row, ...masks(row), ...anywhere }));
   change({
     video: file,
     audio: audioOfNewVideo(),
+    ...masks(draft),
     ...anywhere,
     span: stays(draft) ? draft.span : null,
     frame: 0,

@@ -1,5 +1,6 @@
 // Say on the picture what it lacks, and where the download will differ from it.
 import { orElse, post } from "./api.js";
+import { castNow, isWorld, watchCast } from "./cast.js";
 import { choosing, watchChoosing } from "./choosing.js";
 import { draft, formOf, soundRows, timeOf, watch } from "./draft.js";
 import { debounce, seconds, text } from "./dom.js";
@@ -34,12 +35,15 @@ let firstWait = 0;
 let isSlow = false;
 let isSampled = false; // whether the settings ask for sampling, which playing leaves out
 
+const percent = (done) => ({ percent: Math.floor(100 * done) });
 const difference = () => {
   const unmade = soundRows().find((row) => !isReady(sketched(row)));
   if (finished.has(frameNow())) return text("time.generated");
   if (outdatedFilm()) return text(BUSY.includes(generatedJob()?.state) ? "time.repairing" : "time.outdated");
   if (unmade && BUSY.includes(jobOf(unmade)?.state)) return phase(jobOf(unmade));
   if (unmade && !unmade.generate) return text("time.unmade");
+  if (isWorld(draft) && !shownFilm() && !castNow()?.followed.length)
+    return castNow()?.share === 1 ? text("time.world") : text("time.cast", percent(castNow()?.share ?? 0));
   if (unmade || lacksSketch(draft, frameNow())) return text(isLooking ? "time.outlining" : "time.ungenerated");
   if (!soundRows().length || generatedFilm()) return "";
   if (isSampled && soundRows().every((row) => sketched(row).description === null)) return text("time.sampled");
@@ -50,7 +54,6 @@ const difference = () => {
   return mattes === "fine" ? text("mattes.fine") : "";
 };
 const lacking = () => {
-  const percent = (done) => ({ percent: Math.floor(100 * done) });
   const job = draft.generate && !plays && !choosing && generatedJob();
   if (job?.preview_box && !forming.hidden) return text("time.forming", { time: seconds(timeOf(job.preview_frame)) });
   if (isConverting(source)) return text("time.converting");
@@ -88,6 +91,7 @@ watch(null, show);
 for (const watchOther of [
   following.watchFollowing,
   reading.watchReading,
+  watchCast,
   watchEdit,
   watchMattes,
   watchPlaying,

@@ -116,7 +116,7 @@ class Wanderer:
         self.use("[aria-label=Clear]")
 
     def whole_frame(self):
-        self.use("button:has-text('Whole frame')")
+        self.press(".whole-frame")
 
     def click_a_thing(self):
         spot = self.random.uniform(0.3, 0.7), self.random.uniform(0.4, 0.9)

@@ -156,23 +156,49 @@ def test_the_download_changes_the_region(visit, server, clip, way, region):
     assert visitor.trouble == []
 
 
-def test_the_whole_frame_is_offered_beside_the_regions_and_becomes_a_world(visit, server, clip):
+def test_the_card_offers_a_world_and_shows_what_stays_before_it_is_made(visit, server, clip):
     path, source = clip
     visitor = visit(has_torch=True)
     visitor.choose("video", path)
     visitor.frame(0)
     open_way(visitor, server, "paper")
-    visitor.choose_where()
-    visitor.click("Whole frame")
-    visitor.page.get_by_text("all else becomes the world of the sound").wait_for()
-    assert min(visitor.painted(SKY, GROUND)) > 250
-    visitor.click("Done")
+    visitor.click("Whole frame", ".plan")
     visitor.page.get_by_text("as a world around the subject").first.wait_for(timeout=LONG)
+    visitor.page.locator(".warnings", has_text="rough outlines").wait_for(timeout=LONG)
+    visitor.until_painted(BALL)  # the scene parser takes it for no figure
+    click(visitor, BALL, "stays as it is")
+    visitor.until_painted(BALL, 0)
+    assert visitor.painted(SKY, GROUND) == [255, 255]
+    visitor.page.get_by_text("the bright part will change").wait_for()
+    assert visitor.jobs() == []
     visitor.generate()
     visitor.drawn()
     frame = downloaded(visitor)[3]
     assert min(change_at(point, frame, source) for point in (SKY, GROUND)) > CHANGED
     assert all(job["form"]["whole_frame"] for job in visitor.jobs())
+    assert visitor.trouble == []
+
+
+@pytest.mark.parametrize(
+    ("language", "words"),
+    [("en", ["world", "background", "whole frame"]), ("ko", ["세계", "배경", "화면 전체"])],
+)
+def test_the_picker_finds_the_whole_frame_and_another_video_keeps_it(
+    visit, clip, media, language, words
+):
+    visitor = visit(f"?lang={language}", has_torch=True)
+    page, tile = visitor.page, visitor.page.locator(".picker .tile:has(.icon)")
+    visitor.choose("video", clip[0])
+    page.locator(".card").click()
+    assert tile.count() == 0
+    for word in words:
+        page.locator(".picker input").fill(word)
+        assert tile.is_visible()
+    tile.click()
+    page.keyboard.press("Escape")  # it still asks what should appear
+    visitor.choose("video", media[0])
+    visitor.until(f"{DRAFT}.video.label !== 'ball.mp4'")
+    assert page.locator(".plan .whole-frame").get_attribute("aria-pressed") == "true"
     assert visitor.trouble == []
 
 

@@ -320,10 +320,10 @@ class Visitor:
             [list(point) for point in points],
         )
 
-    def until_painted(self, point: tuple[float, float]) -> None:
-        """Wait until a point is inside the mask that is shown."""
+    def until_painted(self, point: tuple[float, float], level: int = 255) -> None:
+        """Wait until a point is inside the mask that is shown, or with the level 0 outside."""
         end = time.monotonic() + LONG / 1000
-        while self.painted(point) != [255]:
+        while self.painted(point) != [level]:
             if time.monotonic() > end:
                 raise AssertionError(f"never painted: {point}")
             self.page.wait_for_timeout(50)

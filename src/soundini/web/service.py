@@ -564,5 +564,5 @@ def _world_key(edit: ResolvedForm) -> tuple[str, str]:
 
 
 def _progress_of(step: MaskMade) -> Following:
-    is_counted = step.is_following and step.total
-    return Following(share=min(0.99, step.frames / step.total) if is_counted else 0)
+    share = step.frames / step.total if step.is_following and step.total else 0
+    return Following(share=min(0.99, share))

@@ -76,8 +76,7 @@ const asDrawn = ({ region, place, sketch }, { settings, keep }) => ({
   ...(region
     ? { region }
     : {
-        whole_frame:
-          isWhole() || (["frame", "world", "drawn"].includes(place) && !draft.object && !draft.layers.length),
+        whole_frame: isWhole() || (["frame", "drawn"].includes(place) && !draft.object && !draft.layers.length),
       }),
 });
 // Return the picture of all that the open bar changes in a frame, or will once it is generated.

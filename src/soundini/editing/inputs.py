@@ -442,6 +442,7 @@ def _refining_mattes(
             request.recipe.compute.device,
             with_things=with_things,
             with_boards=with_boards,
+            with_held=any(recipe.samples_frames for recipe in request.recipes),
         )
 
 

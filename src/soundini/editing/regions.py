@@ -48,6 +48,7 @@ from soundini.scene.masks.spool import MaskSpool
 from soundini.scene.objects.followed import subjects_of
 from soundini.scene.objects.followed_cast import FollowedCast, following_cast
 from soundini.scene.objects.following import load_network
+from soundini.scene.objects.logits import crop
 from soundini.scene.parts import FOREGROUND
 from soundini.scene.postproduction import find_backdrop
 from soundini.scene.shot import ShotFootage
@@ -61,6 +62,10 @@ MIN_FIGURE_SHARE = 0.01
 """Minimum area of people, animals or vehicles, as a fraction of the frame, for a ready-made material to be applied to them."""
 MIN_BACKDROP_BORDER = 0.8
 """Minimum fraction of the frame's border that a plain backdrop must cover to be treated as surrounding the subject."""
+_WITHOUT_DETECTOR = Message(
+    "a world may lose whoever enters it, and what is held, because the detector is not downloaded; "
+    "run: soundini weights fetch objects"
+)
 
 
 @dataclass(frozen=True)
@@ -137,17 +142,31 @@ class RegionSource:
             by_frame,
             each_kept=made.each_kept,
             is_sketch=is_sketch,
-            cast=(yield from self._following_cast(by_frame)),
+            cast=(yield from self._following_cast(by_frame, made.kept)),
         )
 
     def _following_cast(
-        self, by_frame: tuple[str, ...]
+        self, by_frame: tuple[str, ...], kept: MaskSpool | None
     ) -> Generator[MaskMade, None, FollowedCast | None]:
         clip, is_world = self.maker.clip, [name == WORLD for name in by_frame]
         if clip.is_rough or not any(is_world):
             return None
-        network = load_network(self.maker.recipe.compute.device)
-        return (yield from following_cast(clip.reader, network, is_world)) if network else None
+        if (network := load_network(self.maker.recipe.compute.device)) is None:
+            return None
+        cast = yield from following_cast(clip.reader, network, is_world)
+        if not network.has_detector:
+            self.maker.notes.append(_WITHOUT_DETECTOR)
+        for point in cast.left_out:
+            if kept is None or crop(matte := kept[point.frame], point.box(matte.shape)).max() < 0.5:
+                mark = f"{point.x:.2f},{point.y:.2f}@{cast.footage.frames[point.frame]}"
+                time = float(cast.footage.times[point.frame])
+                self.maker.notes.append(
+                    Message(
+                        "a large figure at {time:.1f} s is left out of the world; to bring it back, use {option}",
+                        {"time": time, "option": Option("keep", mark)},
+                    )
+                )
+        return cast
 
 
 def _by_shot(bounds: Sequence[Box | None], footage: Footage) -> list[Box | None]:

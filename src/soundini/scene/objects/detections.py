@@ -23,7 +23,21 @@ _CLASSES: Mapping[Kind, Sequence[int]] = {
     "animal": range(16, 26),
     "vehicle": [3, 5, 6, 7, 8, 9],
     "board": [35, 36, 41, 42],  # skis, snowboards, skateboards and surfboards
-    "portable": [2, 4, 27, 28, 31, 33, 34, *range(37, 41), 43, *range(44, 62), 73, 77, *range(84, 91)],
+    "portable": [
+        2,
+        4,
+        27,
+        28,
+        31,
+        33,
+        34,
+        *range(37, 41),
+        43,
+        *range(44, 62),
+        73,
+        77,
+        *range(84, 91),
+    ],
 }
 """The numbers in COCO of the classes of each kind. Bicycles count as portable. Furniture and street signs belong to no kind."""
 _CHECKS_PER_SECOND = 2
@@ -65,9 +79,11 @@ Detections = Mapping[int, Sequence[Detection]]
 """What was found in each checked frame of a shot."""
 
 
-def detections_of(reader: FootageReader, shot: ShotFootage, network: ObjectNetwork) -> Iterator[tuple[int, list[Detection]]]:
+def detections_of(
+    reader: FootageReader, shot: ShotFootage, network: ObjectNetwork
+) -> Iterator[tuple[int, list[Detection]]]:
     """Yield the checked frames of a shot, from its first to its last, with what they show. The results are cached on disk."""
-    if network.detector_weights is None:
+    if not network.has_detector:
         return
     footage = reader.read(READ_SIDE)
     rows = footage.rows_of(shot)
@@ -81,10 +97,13 @@ def detections_of(reader: FootageReader, shot: ShotFootage, network: ObjectNetwo
             saved = {}, _likely(*network.detector(shot.stage(frame).inside(image)))
             if stored:
                 stored.save(key, *saved)
-        yield frame, [
-            Detection(kind, score, Prompt(frame, *box).out_of(shot.edges))
-            for kind, score, box in saved[1]
-        ]
+        yield (
+            frame,
+            [
+                Detection(kind, score, Prompt(frame, *box).out_of(shot.edges))
+                for kind, score, box in saved[1]
+            ],
+        )
 
 
 def _likely(probabilities: np.ndarray, boxes: np.ndarray) -> list[tuple[Kind, float, list[float]]]:
@@ -97,20 +116,20 @@ def _likely(probabilities: np.ndarray, boxes: np.ndarray) -> list[tuple[Kind, fl
     ]
 
 
-def carried_things(detections: Detections, limit: int) -> list[Detection]:
-    """Return what the main people of a shot hold or ride, from the frame that shows the most of that."""
+def carried_things(detections: Detections, kind: Kind) -> list[Detection]:
+    """Return the things of one kind that the main people of a shot hold or ride, all from one frame, the largest first."""
 
     def carried(found: Sequence[Detection]) -> list[Detection]:
         people = [each for each in found if each.kind == "person"]
         largest = max((each.area for each in people), default=0)
         main = [each.prompt for each in people if each.area > _MIN_CARRIER_SHARE * largest]
-        return [x for x in found if x.is_portable and any(_touches(x.prompt, y) for y in main)]
+        return [x for x in found if x.kind == kind and any(_touches(x.prompt, y) for y in main)]
 
     candidates = [*filter(None, map(carried, detections.values()))]
-    if 3 * len(candidates) <= len(detections):  # somebody passes a thing
+    if 4 * len(candidates) <= len(detections):  # somebody only passes a thing
         return []
     best = max(candidates, key=lambda things: sum(x.score * x.area**0.25 for x in things))
-    return sorted(best, key=lambda each: -each.area)[:limit]
+    return sorted(best, key=lambda each: -each.area)
 
 
 def _touches(thing: Prompt, person: Prompt) -> bool:
@@ -122,6 +141,9 @@ def _touches(thing: Prompt, person: Prompt) -> bool:
 def box_overlap(first: Box, second: Box) -> float:
     """Return the IoU of two boxes."""
     around = first.union(second)
-    width, height = first.width + second.width - around.width, first.height + second.height - around.height
+    width, height = (
+        first.width + second.width - around.width,
+        first.height + second.height - around.height,
+    )
     shared = max(0, width) * max(0, height)
     return shared / (first.width * first.height + second.width * second.height - shared)

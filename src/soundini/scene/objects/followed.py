@@ -51,7 +51,7 @@ _MAX_THINGS = 2
 _LONG_SHOT_FRAMES = 48
 """In a longer shot, figures get their prompts in an early frame, so that sampling can begin sooner."""
 _BOARD_HEIGHT = 0.05
-"""A figure on a skateboard is treated as this many frame heights above the ground. Otherwise water would cover the board."""
+"""A figure on a board is treated as this many frame heights above the ground. Otherwise water would cover the board."""
 _GAP_KERNEL = np.ones((25, 25), np.uint8)
 """A hole in an exact figure is a gap if this kernel does not fit in it. In pixels of the parser's output."""
 _RIM_KERNEL = np.ones((3, 3), np.uint8)
@@ -91,13 +91,19 @@ def things_of(shot: ShotFootage, mattes: MatteSource) -> list[list[Prompt]]:
 
 
 def follow_figures(
-    reader: FootageReader, device: str, *, with_things: bool = False, with_boards: bool = False
+    reader: FootageReader,
+    device: str,
+    *,
+    with_things: bool = False,
+    with_boards: bool = False,
+    with_held: bool = False,
 ) -> None:
     """Add exact mattes of the main figures to a reader's footage, if SAM is installed. They are computed lazily.
 
     Args:
         with_things: whether to follow the largest things on the ground too, so that they can hide a fire.
-        with_boards: whether to follow a skateboard too, so that it is kept when the ground is replaced.
+        with_boards: whether to follow a ridden board too, so that it is kept when the ground is replaced.
+        with_held: whether to follow what the subject of a portrait holds, so that it is kept when the background is replaced.
     """
     if (network := load_network(device)) is None:
         return
@@ -112,11 +118,12 @@ def follow_figures(
         follow = partial(follow_later, reader, shot, network=network)
         things = things_of(shot, mattes) if with_things and not is_portrait else []
         figures = [*map(follow, figures_of(shot, mattes))]
-        may_ride = with_boards and figures and not is_portrait
-        detections = dict(detections_of(reader, shot, network)) if may_ride else {}
-        boards = [follow([x.prompt]) for x in carried_things(detections, 2)]
+        may_carry = figures and (with_held if is_portrait else with_boards)
+        detections = dict(detections_of(reader, shot, network)) if may_carry else {}
+        found = carried_things(detections, "portable" if is_portrait else "board")
+        carried = [follow([each.prompt]) for each in found[:_MAX_THINGS]]
         jumps = [JumpHeights(pieces, shot, figure.logits) for figure in figures]
-        return _Selection(figures, [*map(follow, things)], boards, jumps, is_portrait)
+        return _Selection(figures, [*map(follow, things)], carried, jumps, is_portrait)
 
     reader.footage = replace(footage, mattes=FollowedMattes(mattes, pieces, selection_of))
 
@@ -125,13 +132,13 @@ def follow_figures(
 class _Selection:
     figures: Sequence[PendingObject] = ()
     things: Sequence[PendingObject] = ()
-    boards: Sequence[PendingObject] = ()
+    carried: Sequence[PendingObject] = ()
     jumps: Sequence[JumpHeights] = ()
     is_portrait: bool = False
 
     @property
     def objects(self) -> list[PendingObject]:
-        return [*self.figures, *self.things, *self.boards]
+        return [*self.figures, *self.things, *self.carried]
 
 
 @dataclass(frozen=True, eq=False)
@@ -174,10 +181,10 @@ class FollowedMattes(FollowingMattes):
 
         alphas, parts = alphas_of(selection.figures), parsed.parts
         heights = {-n: jumps.at(frame) for n, jumps in enumerate(selection.jumps, 1)}
-        for board in alphas_of(selection.boards):
-            if (rider := _rider_of(board, alphas)) is not None:
-                alphas[rider], parts = _on_board(alphas[rider], board, parts)
-                heights[-rider - 1] += _BOARD_HEIGHT
+        for thing in alphas_of(selection.carried):
+            if (owner := _owner_of(thing, alphas)) is not None:
+                alphas[owner], parts = _with_carried(alphas[owner], thing, parts)
+                heights[-owner - 1] += 0 if selection.is_portrait else _BOARD_HEIGHT
         parts = _open_gaps(parts, alphas, image)
         mattes = _with_exact(parts, alphas, tracker, selection.is_portrait)
         figures = [replace(x, foot=x.foot + heights.get(x.id, 0)) for x in mattes.figures or ()]
@@ -185,20 +192,20 @@ class FollowedMattes(FollowingMattes):
         return replace(mattes, figures=tuple(figures), flow=parsed.flow)
 
 
-def _rider_of(board: np.ndarray, figures: Sequence[np.ndarray]) -> int | None:
-    """Return the index of the figure that stands on a board, or None if none touches it."""
-    above = cv2.dilate(board, np.ones((len(board) // 40 | 1, 3)))
-    touching = [float((each * above).sum() / (each.sum() + 1)) for each in figures]
+def _owner_of(thing: np.ndarray, figures: Sequence[np.ndarray]) -> int | None:
+    """Return the index of the figure that holds or rides a thing, or None if none touches it."""
+    around = cv2.dilate(thing, np.ones((len(thing) // 40 | 1,) * 2))
+    touching = [float((each * around).sum() / (each.sum() + 1)) for each in figures]
     return int(np.argmax(touching)) if any(touching) else None
 
 
-def _on_board(
-    rider: np.ndarray, board: np.ndarray, parts: np.ndarray
+def _with_carried(
+    owner: np.ndarray, thing: np.ndarray, parts: np.ndarray
 ) -> tuple[np.ndarray, np.ndarray]:
-    """Add a board to its rider's matte, and to the parts as a person. A matte that has lost the rider is replaced."""
+    """Add a thing to its owner's matte, and to the parts as a person. A matte that has lost the owner is replaced."""
     size = parts.shape[2], parts.shape[1]
-    alpha = cv2.max(rider, board) if _is_one_figure(shrink(rider, size), parts) else board
-    small = shrink(board, size)
+    alpha = cv2.max(owner, thing) if _is_one_figure(shrink(owner, size), parts) else thing
+    small = shrink(thing, size)
     parts = parts * (1 - small)
     parts[PARTS.index("person")] += small
     return alpha, parts

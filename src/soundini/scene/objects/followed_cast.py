@@ -146,8 +146,13 @@ class _Casting:
 
     def _was(self, member: Member, followed: PendingObject) -> bool:
         """Return whether an object that is followed back in time becomes a member's figure."""
-        pairs = ((x.logits(n) for x in (member.objects[0], followed)) for n in range(0, len(self.frames), 3))
-        return any(x.shape == y.shape and x.max() > 0 and overlap(x, y) > SAME_OBJECT_IOU for x, y in pairs)
+        pairs = (
+            (x.logits(n) for x in (member.objects[0], followed))
+            for n in range(0, len(self.frames), 3)
+        )
+        return any(
+            x.shape == y.shape and x.max() > 0 and overlap(x, y) > SAME_OBJECT_IOU for x, y in pairs
+        )
 
     def _pair(self, frame: int) -> list[np.ndarray]:
         return [*map(self._shot.stage(frame).inside, self.frames.pair(frame))]

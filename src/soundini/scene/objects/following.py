@@ -115,8 +115,8 @@ class ObjectNetwork:
         return Sam.load(self.weights, self.device)
 
     @property
-    def detector_weights(self) -> Path | None:
-        return weights if (weights := converted_file(DETECTOR)).is_file() else None
+    def has_detector(self) -> bool:
+        return converted_file(DETECTOR).is_file()
 
     @cached_property
     def detector_fingerprint(self) -> str:

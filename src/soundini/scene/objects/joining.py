@@ -70,7 +70,9 @@ def find_missing(
         return found.is_living, found.is_whole, found.score**8 * found.area**0.5
 
     for found in sorted((x for each in detections.values() for x in each), key=rank, reverse=True):
-        is_about_things = not members or not any(x.shows_living(members[0]) for x in checks.values())
+        is_about_things = not members or not any(
+            x.shows_living(members[0]) for x in checks.values()
+        )
         check = checks[found.prompt.frame]
         if found.is_portable and not is_about_things:
             missing = check.held(found, is_crowd=is_crowd)
@@ -102,7 +104,10 @@ class _Check:
             mask = self._missing_mask(found) if found.area > _MIN_LONE_AREA else None
             is_real = mask is not None and (not found.is_living or self._is_parsed(mask))
             return Missing(self._prompts(found, mask)) if is_real else None
-        box, lead = found.prompt.box(self._shape), self._members[0].box_near(self._frame, self._shape)
+        box, lead = (
+            found.prompt.box(self._shape),
+            self._members[0].box_near(self._frame, self._shape),
+        )
         size = (box.width * box.height / (lead.width * lead.height)) ** 0.5
         distance = max(0, lead.bottom - box.bottom) / max(lead.width, lead.height)
         if is_crowd:
@@ -120,7 +125,9 @@ class _Check:
             return None
         is_real = moves or not found.is_living or self._stands(box) or self._holder_of(mask)
         joins = bool(is_real) and self._sharpness(mask) > _MIN_SHARPNESS * self._lead_sharpness()
-        return Missing(self._prompts(found, mask), joins=joins) if joins or size > _PEER_SIZE else None
+        return (
+            Missing(self._prompts(found, mask), joins=joins) if joins or size > _PEER_SIZE else None
+        )
 
     def held(self, found: Detection, *, is_crowd: bool) -> Missing | None:
         """Judge a portable thing. One that does not move must lie in front of its holder, or under their feet."""
@@ -196,8 +203,12 @@ class _Check:
 
     def _sharpness(self, mask: np.ndarray) -> float:
         """Return the ratio of the finest detail to the coarser detail in a mask and along its outline."""
-        grey = cv2.cvtColor(self._frames.pair(self._frame)[0], cv2.COLOR_RGB2GRAY).astype(np.float32)
-        fine, soft = (np.abs(cv2.Laplacian(cv2.GaussianBlur(grey, None, x), -1)) for x in (0.7, 2.5))
+        grey = cv2.cvtColor(self._frames.pair(self._frame)[0], cv2.COLOR_RGB2GRAY).astype(
+            np.float32
+        )
+        fine, soft = (
+            np.abs(cv2.Laplacian(cv2.GaussianBlur(grey, None, x), -1)) for x in (0.7, 2.5)
+        )
         weights = shrink(dilate(mask, 1).astype(np.float32), grey.shape[::-1])
         return float((weights * fine).sum() / ((weights * soft).sum() + 1e-6))
 

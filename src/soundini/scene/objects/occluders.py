@@ -95,7 +95,9 @@ def _edge(frame: int, image: np.ndarray, figure: np.ndarray, box: Box, ground: i
     steps[dilate(figure, 1)] = 0
     # The median ignores the texture of the ground. A post may lean by a pixel from one half to the other.
     halves = (np.median(steps[top : top + length], 0) for top in (ground - length, ground))
-    above, below = (cv2.dilate(np.abs(x).max(1), np.ones(n)) for x, n in zip(halves, (3, 1), strict=True))
+    above, below = (
+        cv2.dilate(np.abs(x).max(1), np.ones(n)) for x, n in zip(halves, (3, 1), strict=True)
+    )
     strengths = np.minimum(above, below).ravel()[max(0, box.x - 2) : box.right + 2]
     column = max(0, box.x - 2) + int(strengths.argmax())
     points = [Prompt(frame, (column + 0.5 + x) / width, ground / height) for x in (-1.5, 1.5)]

@@ -186,7 +186,7 @@ def test_a_ball_burns_is_lost_and_is_shown_again(visit, screen, axe, tmp_path):
     visitor.click("Choose an object")
     page.get_by_text("still being installed").wait_for()
     page.unroute_all(behavior="ignoreErrors")
-    page.get_by_text("244 MB from huggingface.co").wait_for()
+    page.get_by_text("411 MB from huggingface.co").wait_for()
     visitor.click("Not now")
     held = []
     page.route("**/picks", lambda route: held.append(route))

@@ -36,7 +36,7 @@ def test_every_published_layout_has_a_format(layouts):
     assert set(PUBLISHED) == set(layouts)
     # those without a written-down layout are compared with their published counts beside their networks
     counted = {"guided_512_uncond", "vipant_audio", "wav2clip_audio"}
-    counted |= {"objects", "dinov2_small"}
+    counted |= {"objects", "dinov2_small", "detr_resnet_50"}
     assert {known.name for known in FORMATS} == set(PUBLISHED.values()) | counted
 
 

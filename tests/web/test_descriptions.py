@@ -116,7 +116,7 @@ def test_sam_is_downloaded_on_request_if_it_can_run(service, fetches, visitor, m
         client = visitor(address)
         assert client.get("/api/v1/sam").json()["state"] == "missing"
         client.post("/api/v1/sam/download").raise_for_status()
-        until(lambda: fetches[0] == [["objects", "dinov2_small"]])
+        until(lambda: fetches[0] == [["objects", "dinov2_small", "detr_resnet_50"]])
         client.delete("/api/v1/sam/download").raise_for_status()
         until(lambda: service.sam.view().state == "missing")
         monkeypatch.setattr("soundini.scene.objects.following.can_run_network", lambda: False)

@@ -299,7 +299,7 @@ def _add_model_routes(router: APIRouter, service: EditService) -> None:
 
     @router.get("/recommended", tags=["settings"])
     def recommended() -> ClipView:
-        """Say whether all models of the paper's method are installed: CLIP, SAM and DINOv2."""
+        """Say whether all models of the paper's method are installed: CLIP, SAM, DINOv2 and DETR."""
         return service.recommended.view()
 
     add_download_routes("/recommended", service.recommended, "those of them that are missing")

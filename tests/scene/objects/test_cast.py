@@ -10,8 +10,8 @@ import pytest
 import media_factory as make
 from soundini.base.boxes import Box
 from soundini.scene.objects.cast import View, choose_cast
-from soundini.scene.objects.followed_cast import _Member
 from soundini.scene.objects.logits import MAX_LOGIT
+from soundini.scene.objects.members import Member
 from soundini.scene.objects.prompts import Prompt
 from soundini.scene.parts import PARTS
 
@@ -78,6 +78,12 @@ def test_a_partner_stays_and_a_far_car_goes():
     assert cast_of(DANCER, partner, car) == [[0], [1]]
 
 
+@pytest.mark.parametrize(("moving", "lead"), [((0,), 0), ((0, 1), 1)])
+def test_a_large_truck_is_the_lead_only_if_it_drives(moving, lead):
+    dog, truck = ("animal", np.s_[130:160, 40:90]), ("vehicle", np.s_[40:100, 130:230])
+    assert cast_of(dog, truck, moving=moving)[0] == [lead]
+
+
 def test_a_rider_belongs_to_the_horse():
     horse, rider = ("animal", np.s_[80:160, 110:210]), ("person", np.s_[40:80, 145:170])
     assert cast_of(horse, rider) == [[0, 1]]
@@ -107,34 +113,6 @@ def test_the_cast_is_chosen_where_nothing_hides_the_lead():
     assert lead.objects[0][0].frame == 8
 
 
-TOY = np.s_[90:130, 148:172]
-
-
-def dropped_with(*others):
-    """Return the boxes of what is sought again, when the dancer is followed without a toy."""
-    view, _ = view_of(("person", TOY), DANCER, *others)
-    lead = followed(DANCER[1]).logits(0)
-    lead[TOY] = -MAX_LOGIT
-    return [around.box(SIZE) for around, _ in view.dropped_from(lead, lead)]
-
-
-def test_a_toy_that_drops_out_of_its_figure_is_sought_again():
-    assert dropped_with() == [Box(148, 90, 24, 40)]
-
-
-def test_a_bag_that_was_chosen_with_its_figure_is_sought_beside_it():
-    bag = np.s_[90:130, 180:205]
-    view, labels = view_of(("person", bag), DANCER)
-    view._sam.masks.append(labels > 0)
-    assert len(choose_cast([view], is_tabletop=False)[0].objects) == 1
-    lead = followed(DANCER[1]).logits(0)
-    assert [x.box(SIZE) for x, _ in view.dropped_from(lead, lead)] == [Box(180, 90, 25, 40)]
-
-
-def test_nobody_is_sought_between_the_limbs_of_a_figure_in_a_crowd():
-    assert dropped_with(*(("person", np.s_[40:120, x : x + 26]) for x in range(0, 104, 26))) == []
-
-
 def followed(*boxes):
     def logits(frame):
         field = np.full(SIZE, -MAX_LOGIT, np.float32)
@@ -149,7 +127,7 @@ def test_a_held_thing_that_swells_or_is_left_behind_is_given_up():
     ball = followed(np.s_[150:165, 180:195], np.s_[140:158, 184:202])
     gap = followed(np.s_[120:135, 125:140], np.s_[100:, :140])
     post = followed(np.s_[60:90, 180:190], np.s_[60:90, 280:290])
-    member = _Member(None, None, [figure, ball, gap, post], 0)
+    member = Member(None, None, [figure, ball, gap, post], 0)
     member.follow_to(1)
     assert member.objects == [figure, ball]
 
@@ -158,7 +136,7 @@ def test_a_held_thing_that_swells_or_is_left_behind_is_given_up():
 def test_a_doubtful_hole_closes_and_a_speck_goes(logit, is_closed):
     field = followed(DANCER[1]).logits(0)
     field[80:100, 150:170], field[10:14, 10:14] = logit, MAX_LOGIT
-    logits = _Member(None, None, [SimpleNamespace(logits=lambda _: field)], 0).logits(0)
+    logits = Member(None, None, [SimpleNamespace(logits=lambda _: field)], 0).logits(0)
     assert (logits[90, 160] > 0) == is_closed
     assert logits[:40].max() < 0
 
@@ -200,7 +178,7 @@ def test_a_collar_does_not_cut_off_the_head_and_legs_stay_apart():
     field = followed(np.s_[40:110, 60:260]).logits(0)
     field[110:170, 70:82] = field[110:170, 90:102] = MAX_LOGIT
     field[44:110, 215:223] = -MAX_LOGIT
-    logits = _Member(None, None, [SimpleNamespace(logits=lambda _: field)], 0).logits(0)
+    logits = Member(None, None, [SimpleNamespace(logits=lambda _: field)], 0).logits(0)
     assert logits[50:100, 219].min() > 0
     assert logits[125:170, 86].max() < 0
 

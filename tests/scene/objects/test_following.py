@@ -63,6 +63,16 @@ def test_the_seeker_runs_only_as_often_as_the_motion_needs(make_film, parse, sou
 
 
 @pytest.mark.long
+def test_a_ball_that_ends_when_lost_is_not_sought_any_more(make_film, parse, sought):
+    alone = [picture[:56] for picture in make_film(count=29, post=40)()]
+    prompts = [Prompt(0, 24 / 160, 30 / 56)]
+    followed = finish(follow(lambda: alone, prompts, parse, None, ends_when_lost=True))
+    assert followed.stored() == [*range(29)]
+    assert 9 <= max(followed.seen()) < 14
+    assert len(sought) <= 16
+
+
+@pytest.mark.long
 def test_a_hidden_ball_is_lost_and_comes_back(make_film, parse):
     film = make_film(count=29, post=40)
     alone = [picture[:56] for picture in film()]

@@ -19,7 +19,7 @@ import numpy as np
 
 from soundini.base.boxes import Box, roi_box
 from soundini.base.optical_flow import estimate_flow
-from soundini.base.resize import fit_within, shrink
+from soundini.base.resize import fit_within
 from soundini.scene.figures import distance_to_edge, pieces
 from soundini.scene.objects.logits import full_box, stretch
 from soundini.scene.objects.prompts import Prompt, box_of, centrality, prompts_of, share_of

@@ -21,7 +21,7 @@ from soundini.scene.objects.detections import detections_of
 from soundini.scene.objects.edges import fitted_matte
 from soundini.scene.objects.following import READ_SIDE, ObjectNetwork
 from soundini.scene.objects.joining import find_missing
-from soundini.scene.objects.logits import SAME_OBJECT_IOU, crop, overlap
+from soundini.scene.objects.logits import crop
 from soundini.scene.objects.members import Member
 from soundini.scene.objects.occluders import find_occluders
 from soundini.scene.objects.pending import PendingObject
@@ -87,12 +87,11 @@ def following_cast(
     done, total = 0, sum(len(footage.rows_of(shot)) for shot in shots)
     for shot in shots:
         casting = _Casting(reader, footage, ShotFrames(reader, shot, network))
-        for frame in range(len(casting.frames)):
-            for member in casting.members:
-                member.follow_to(frame)
-            yield MaskMade(done := done + 1, total, is_following=True)
-        for _ in casting.complete():
-            yield MaskMade(done, total, is_following=True)
+        rounds = 0
+        for frame in casting.run():
+            if frame == 0 and (rounds := rounds + 1) > 1:  # somebody has joined
+                total += len(casting.frames)
+            yield MaskMade(done := done + (frame is not None), total, is_following=True)
         members[shot] = casting.members
         left_out += [replace(x, frame=shot.first + x.frame) for x in casting.left_out[:1]]
     return FollowedCast(footage, members, left_out)
@@ -106,8 +105,7 @@ class _Casting:
         self.members: list[Member] = []
         self.left_out: list[Prompt] = []
         views = [*map(self._view, spread_evenly(self._shot.views, min(_VIEWS, len(frames))))]
-        framing = frames.mattes.framing(reader.read(READ_SIDE).shot_of(self._shot.first))
-        for role in choose_cast(views, is_tabletop=framing.kind == "tabletop"):
+        for role in choose_cast(views, is_tabletop=frames.framing.kind == "tabletop"):
             figure, *things = role.objects
             if self.members:
                 followed = self._follow(figure, ends_when_lost=True)
@@ -117,12 +115,16 @@ class _Casting:
             objects = [followed, *map(self._follow, things)]
             self.members.append(Member(footage, self._shot, objects, figure[0].frame, table))
 
-    def complete(self) -> Iterator[None]:
-        """Add whom the detector misses in the cast, and then what hides the cast. Yield after each small piece of work."""
+    def run(self) -> Iterator[int | None]:
+        """Follow the members, and add those who are missing and what hides them. Yield each followed frame, or else None."""
         frames, detections, joined = self.frames, {}, 0
+        for frame in range(len(frames)):
+            for member in self.members:
+                member.follow_to(frame)
+            yield frame
         for frame, found in detections_of(self._reader, self._shot, frames.network):
             detections[frame] = found
-            yield
+            yield None
         for missing in find_missing(frames, detections, self.members):
             if missing.joins and (joined := joined + 1) <= _MAX_JOINED:
                 yield from self._joining(missing.prompts, missing.holder)
@@ -132,27 +134,17 @@ class _Casting:
             for prompts in find_occluders(frames, member, self.members):
                 yield from self._joining(prompts, None)
 
-    def _joining(self, prompts: list[Prompt], holder: Member | None) -> Iterator[None]:
+    def _joining(self, prompts: list[Prompt], holder: Member | None) -> Iterator[int]:
         """Follow an object, and give it to its holder, or to the member that it once was, or make it a member."""
         is_lead = not self.members
         followed = self.frames.follow(prompts, is_quick=not is_lead, ends_when_lost=not is_lead)
         for frame in range(len(self.frames)):
             followed.reach(frame)
-            yield
-        if holder := holder or next((x for x in self.members if self._was(x, followed)), None):
+            yield frame
+        if holder := holder or next((x for x in self.members if x.is_same(followed)), None):
             holder.detected.append(followed)
         else:
             self.members.append(Member(self._footage, self._shot, [followed], prompts[0].frame))
-
-    def _was(self, member: Member, followed: PendingObject) -> bool:
-        """Return whether an object that is followed back in time becomes a member's figure."""
-        pairs = (
-            (x.logits(n) for x in (member.objects[0], followed))
-            for n in range(0, len(self.frames), 3)
-        )
-        return any(
-            x.shape == y.shape and x.max() > 0 and overlap(x, y) > SAME_OBJECT_IOU for x, y in pairs
-        )
 
     def _pair(self, frame: int) -> list[np.ndarray]:
         return [*map(self._shot.stage(frame).inside, self.frames.pair(frame))]

@@ -1,11 +1,11 @@
 """Check the *cast* of a shot against what a detector sees, and name whoever is missing from it.
 
-A figure joins if it is about as large, as near and as sharp as the *lead*. A thing joins if a *member* holds or rides it. A crowd,
-a poster and a parked car stay with the old scenery.
+A figure joins if it is about as large, as near and as sharp as the *lead*. A thing joins if a *member* holds or rides it. A
+crowd, a poster and a parked car stay with the old scenery.
 """
 
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 
 import cv2
@@ -16,9 +16,10 @@ from soundini.base.resize import fit_within, shrink
 from soundini.scene.ground import GROUND
 from soundini.scene.objects.cast import MOVING_SPEED, WORK_SIDE, dilate, own_motion
 from soundini.scene.objects.detections import Detection, Detections, box_overlap
-from soundini.scene.objects.members import Member
-from soundini.scene.objects.prompts import Prompt, box_of, prompts_of, share_of
+from soundini.scene.objects.followed import subjects_of
 from soundini.scene.objects.logits import crop
+from soundini.scene.objects.members import Member
+from soundini.scene.objects.prompts import MAX_OBJECT_AREA, Prompt, box_of, prompts_of, share_of
 from soundini.scene.objects.shot_frames import ShotFrames
 from soundini.scene.parts import FOREGROUND
 
@@ -35,8 +36,12 @@ _MIN_SHARPNESS = 0.2
 """Minimum sharpness of a figure, relative to the lead's."""
 _MIN_LONE_AREA = 0.004
 """Minimum area of a box for its object to become the lead, as a fraction of the frame."""
+_MIN_CLOSE_UP_AREA = 0.02
+_MAX_LANDSCAPE_SHARE = 0.15
+"""With more sky, water and mountains than this, a shot is a landscape, and may have no subject."""
 _MIN_PARSED_SHARE = 0.3
 """Minimum fraction of a living figure that the scene parser must see too. It is not fooled by graffiti."""
+_MIN_MOVING_SHARE = 0.25
 _SAME_BOX_IOU = 0.75
 _MIN_MISSING_SHARE = 0.3
 """An object is missing if this fraction of it lies outside the cast."""
@@ -80,6 +85,20 @@ def find_missing(
             missing = check.figure(found, is_crowd=is_crowd)
         if missing:
             yield missing
+    if not members:
+        yield from _close_up(frames)
+
+
+def _close_up(frames: ShotFrames) -> Iterator[Missing]:
+    """Yield the thing that a close-up shows, if the detector has no class for it: what stands out, or else what is central."""
+    if frames.framing.share("sky", "water", "mountain") > _MAX_LANDSCAPE_SHARE:
+        return
+    last = len(frames) - 1
+    for prompt in (*subjects_of(frames.shot, frames.mattes), Prompt(last // 2, 0.5, 0.5)):
+        prompts = [replace(prompt, frame=min(prompt.frame, last))]
+        if _MIN_CLOSE_UP_AREA < (frames.segment(prompts) > 0).mean() < MAX_OBJECT_AREA:
+            yield Missing(prompts)
+            return
 
 
 class _Check:
@@ -115,7 +134,7 @@ class _Check:
         else:
             is_near = size > min(_PEER_SIZE, _MIN_SIZE + _SIZE_PER_DISTANCE * distance)
         must_move = is_crowd or found.kind == "vehicle"
-        if not is_near or (must_move and not self._may_move(box)):
+        if not is_near or (must_move and crop(self._is_moving, box).mean() < _MIN_MOVING_SHARE / 2):
             return None
         mask = self._missing_mask(found)
         if mask is None or (found.is_living and not self._is_parsed(mask)):
@@ -165,28 +184,23 @@ class _Check:
     def _holder_of(self, mask: np.ndarray) -> Member | None:
         for member in self._members:
             figure = self._mask_of(member.objects[0].logits)
-            if box := bounds(figure):
-                if dilate(figure, round(_TOUCH_DISTANCE * max(box.width, box.height)))[mask].any():
-                    return member
+            box = box_of(figure)
+            if dilate(figure, round(_TOUCH_DISTANCE * max(box.width, box.height)))[mask].any():
+                return member
         return None
 
     @cached_property
-    def _images(self) -> list[np.ndarray]:
-        return [fit_within(each, WORK_SIDE) for each in self._frames.pair(self._frame)]
-
-    @cached_property
-    def _speeds(self) -> np.ndarray:
+    def _is_moving(self) -> np.ndarray:
+        """Where the image moves against its background."""
         is_background = np.ones(self._shape, bool)
         for each in self._found:
             crop(is_background, each.prompt.box(self._shape))[:] = False
-        speeds, _ = own_motion(*self._images, is_background)
-        return speeds
-
-    def _may_move(self, box: Box) -> bool:
-        return bool((crop(self._speeds, box) > MOVING_SPEED).mean() > 0.25)
+        here, there = (fit_within(each, WORK_SIDE) for each in self._frames.pair(self._frame))
+        speeds, is_displaced = own_motion(here, there, is_background)
+        return (speeds > MOVING_SPEED) & is_displaced
 
     def _moves(self, mask: np.ndarray) -> bool:
-        return bool(np.median(self._speeds[mask]) > MOVING_SPEED)
+        return bool(self._is_moving[mask].mean() > _MIN_MOVING_SHARE)
 
     @cached_property
     def _parts(self) -> np.ndarray:

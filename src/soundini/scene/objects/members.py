@@ -13,11 +13,12 @@ from soundini.base.resize import shrink
 from soundini.scene.figures import pieces
 from soundini.scene.footage import Footage
 from soundini.scene.objects.jumps import JumpHeights
-from soundini.scene.objects.logits import MAX_LOGIT
+from soundini.scene.objects.logits import MAX_LOGIT, SAME_OBJECT_IOU, overlap
 from soundini.scene.objects.pending import PendingObject
 from soundini.scene.objects.prompts import box_of
 from soundini.scene.shot import ShotFootage
 
+_COMPARED_INTERVAL = 3
 _MIN_HOLE_LOGIT = -2.0
 """A hole whose mean logit is above this is filled."""
 _MAX_HELD_GROWTH = 3.0
@@ -60,6 +61,14 @@ class Member:
             if (mask := np.any(masks, 0)).any():
                 break
         return box_of(mask)
+
+    def is_same(self, other: PendingObject) -> bool:
+        """Return whether another object is the member's figure in some frames, as when that was lost and is found again."""
+        for frame in range(0, other.frames, _COMPARED_INTERVAL):
+            own, its = self.objects[0].logits(frame), other.logits(frame)
+            if min(own.max(), its.max()) > 0 and overlap(own, its) > SAME_OBJECT_IOU:
+                return True
+        return False
 
     def follow_to(self, frame: int) -> None:
         """Track the member up to a frame. Drop any held thing that swells or falls behind, since it was a gap or background."""

@@ -25,6 +25,7 @@ class ShotFrames:
         self._reader, self.shot, self.network = reader, shot, network
         footage = reader.read(READ_SIDE)
         self._rows, self.mattes = footage.rows_of(shot), footage.mattes
+        self.framing = self.mattes.framing(footage.shot_of(shot.first))
         self.pair = lru_cache(_CACHED_PAIRS)(self._read_pair)
 
     def __len__(self) -> int:

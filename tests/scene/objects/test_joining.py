@@ -10,7 +10,7 @@ import pytest
 import media_factory as make
 from soundini.base.boxes import bounds
 from soundini.scene.objects.detections import Detection
-from soundini.scene.objects.joining import find_missing
+from soundini.scene.objects.joining import find_missing, is_confirmed
 from soundini.scene.objects.logits import MAX_LOGIT
 from soundini.scene.objects.members import Member
 from soundini.scene.objects.occluders import find_occluders
@@ -193,6 +193,13 @@ def test_a_newcomer_is_marked_where_the_frame_shows_all_of_them():
     film = Film(DANCER, ENTERING)
     first = next(find_missing(film, film.detections(), [film.member(DANCER)]))
     assert first.prompts[0].box(SIZE).width == ENTERING.width
+
+
+def test_a_board_is_given_up_if_its_shadow_was_followed():
+    board, shadow = Thing("board", 105, 150, 72, 9, speed=2), Thing("", 105, 159, 72, 9, speed=-8)
+    detections = (film := Film(board, shadow)).detections()
+    assert is_confirmed(film.followed(board), detections[0][0], detections)
+    assert not is_confirmed(film.followed(shadow), detections[0][0], detections)
 
 
 @pytest.mark.parametrize("kind", ["portable", ""], ids=["an apple", "unknown to the detector"])

@@ -17,10 +17,10 @@ from soundini.events import MaskMade
 from soundini.scene.figures import Figure, lowest_row
 from soundini.scene.footage import Footage, FootageReader, Seen
 from soundini.scene.objects.cast import View, choose_cast
-from soundini.scene.objects.detections import detections_of
+from soundini.scene.objects.detections import Detections, detections_of
 from soundini.scene.objects.edges import fitted_matte
 from soundini.scene.objects.following import READ_SIDE, ObjectNetwork
-from soundini.scene.objects.joining import find_missing
+from soundini.scene.objects.joining import Missing, find_missing, is_confirmed
 from soundini.scene.objects.logits import crop
 from soundini.scene.objects.members import Member
 from soundini.scene.objects.occluders import find_occluders
@@ -127,20 +127,22 @@ class _Casting:
             yield None
         for missing in find_missing(frames, detections, self.members):
             if missing.joins and (joined := joined + 1) <= _MAX_JOINED:
-                yield from self._joining(missing.prompts, missing.holder)
+                yield from self._joining(missing, detections)
             elif not missing.holder:
                 self.left_out.append(missing.prompts[1])
         for member in self.members[:_OCCLUDED_MEMBERS]:
             for prompts in find_occluders(frames, member, self.members):
-                yield from self._joining(prompts, None)
+                yield from self._joining(Missing(prompts), detections)
 
-    def _joining(self, prompts: list[Prompt], holder: Member | None) -> Iterator[int]:
+    def _joining(self, missing: Missing, detections: Detections) -> Iterator[int]:
         """Follow an object, and give it to its holder, or to the member that it once was, or make it a member."""
-        is_lead = not self.members
+        prompts, holder, is_lead = missing.prompts, missing.holder, not self.members
         followed = self.frames.follow(prompts, is_quick=not is_lead, ends_when_lost=not is_lead)
         for frame in range(len(self.frames)):
             followed.reach(frame)
             yield frame
+        if missing.found and not is_confirmed(followed, missing.found, detections):
+            return
         if holder := holder or next((x for x in self.members if x.is_same(followed)), None):
             holder.detected.append(followed)
         else:

@@ -19,6 +19,7 @@ from soundini.scene.objects.detections import Detection, Detections, box_overlap
 from soundini.scene.objects.followed import subjects_of
 from soundini.scene.objects.logits import crop
 from soundini.scene.objects.members import Member
+from soundini.scene.objects.pending import PendingObject
 from soundini.scene.objects.prompts import MAX_OBJECT_AREA, Prompt, box_of, prompts_of, share_of
 from soundini.scene.objects.shot_frames import ShotFrames
 from soundini.scene.parts import FOREGROUND
@@ -42,9 +43,13 @@ _MAX_LANDSCAPE_SHARE = 0.15
 _MIN_PARSED_SHARE = 0.3
 """Minimum fraction of a living figure that the scene parser must see too. It is not fooled by graffiti."""
 _MIN_MOVING_SHARE = 0.25
+_RIM_PIXELS = 4
 _SAME_BOX_IOU = 0.75
-_MIN_MISSING_SHARE = 0.3
+_MIN_MISSING_SHARE = 0.4
 """An object is missing if this fraction of it lies outside the cast."""
+_MATCHING_IOU = 0.4
+"""Minimum IoU of the box of a followed object and that of its detection."""
+_MAX_AREA_RATIO = 4
 _TOUCH_DISTANCE = 0.04
 """Maximum gap between a member and its thing, relative to the member's longer side."""
 
@@ -54,11 +59,13 @@ class Missing:
     """A figure or a thing that the cast lacks.
 
     Args:
+        found: its detection, if it has one.
         holder: the member who holds or rides it, if it is a thing.
         joins: false for a large figure that is left out, of which the user should be told.
     """
 
     prompts: list[Prompt]
+    found: Detection | None = None
     holder: Member | None = None
     joins: bool = True
 
@@ -89,6 +96,25 @@ def find_missing(
         yield from _close_up(frames)
 
 
+def is_confirmed(followed: PendingObject, first: Detection, detections: Detections) -> bool:
+    """Return whether the detector mostly agrees with an object that was followed from one detection. SAM may take a shadow.
+
+    Only the frames count that show the object, and in which something like it is detected.
+    """
+    votes = []
+    for frame, found in detections.items():
+        mask = followed.logits(frame) > 0
+        alike = [
+            each.prompt.box(mask.shape)
+            for each in found
+            if each.kind == first.kind
+            and 1 / _MAX_AREA_RATIO < each.area / first.area < _MAX_AREA_RATIO
+        ]
+        if alike and mask.any():
+            votes.append(any(box_overlap(box_of(mask), each) > _MATCHING_IOU for each in alike))
+    return 2 * sum(votes) >= len(votes)
+
+
 def _close_up(frames: ShotFrames) -> Iterator[Missing]:
     """Yield the thing that a close-up shows, if the detector has no class for it: what stands out, or else what is central."""
     if frames.framing.share("sky", "water", "mountain") > _MAX_LANDSCAPE_SHARE:
@@ -115,14 +141,14 @@ class _Check:
         """Return whether the detector takes a member for a person or an animal."""
         box = bounds(self._mask_of(member.objects[0].logits))
         living = (x.prompt.box(self._shape) for x in self._found if x.is_living)
-        return bool(box) and any(box_overlap(box, each) > 0.4 for each in living)
+        return bool(box) and any(box_overlap(box, each) > _MATCHING_IOU for each in living)
 
     def figure(self, found: Detection, *, is_crowd: bool) -> Missing | None:
         """Judge a figure, or a thing in a shot that is about things."""
         if not self._members:
             mask = self._missing_mask(found) if found.area > _MIN_LONE_AREA else None
             is_real = mask is not None and (not found.is_living or self._is_parsed(mask))
-            return Missing(self._prompts(found, mask)) if is_real else None
+            return Missing(self._prompts(found, mask), found) if is_real else None
         box, lead = (
             found.prompt.box(self._shape),
             self._members[0].box_near(self._frame, self._shape),
@@ -145,7 +171,9 @@ class _Check:
         is_real = moves or not found.is_living or self._stands(box) or self._holder_of(mask)
         joins = bool(is_real) and self._sharpness(mask) > _MIN_SHARPNESS * self._lead_sharpness()
         return (
-            Missing(self._prompts(found, mask), joins=joins) if joins or size > _PEER_SIZE else None
+            Missing(self._prompts(found, mask), found, joins=joins)
+            if joins or size > _PEER_SIZE
+            else None
         )
 
     def held(self, found: Detection, *, is_crowd: bool) -> Missing | None:
@@ -157,11 +185,14 @@ class _Check:
             return None
         if not (holder := self._holder_of(mask)):
             return None
-        body = box_of(self._mask_of(holder.objects[0].logits))
+        body = box_of(figure := self._mask_of(holder.objects[0].logits))
         is_in_front = crop(mask, body).sum() > mask.sum() / 2
         is_under = body.x < box.x + box.width / 2 < body.right and box.bottom >= body.bottom
-        is_held = self._moves(mask) or (not is_crowd and (is_in_front or is_under))
-        return Missing(self._prompts(found, mask), holder) if is_held else None
+        # A still thing seems to move where the figure is about to cover it.
+        is_held = self._moves(mask & ~dilate(figure, _RIM_PIXELS)) or (
+            not is_crowd and (is_in_front or is_under)
+        )
+        return Missing(self._prompts(found, mask), found, holder) if is_held else None
 
     def _prompts(self, found: Detection, mask: np.ndarray) -> list[Prompt]:
         return [found.prompt, prompts_of(mask, self._frame)[1]]
@@ -200,7 +231,7 @@ class _Check:
         return (speeds > MOVING_SPEED) & is_displaced
 
     def _moves(self, mask: np.ndarray) -> bool:
-        return bool(self._is_moving[mask].mean() > _MIN_MOVING_SHARE)
+        return bool(self._is_moving[mask].sum() > _MIN_MOVING_SHARE * mask.sum())
 
     @cached_property
     def _parts(self) -> np.ndarray:

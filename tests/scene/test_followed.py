@@ -117,17 +117,51 @@ def test_a_wall_between_two_figures_is_not_followed_as_a_thing():
     assert 70 <= prompt.x * SIZE[1] < 80
 
 
-def test_a_figure_is_in_the_air_during_a_jump_and_not_while_it_walks_nearer():
-    def lifts(feet):
-        film = footage(len(feet))
-        (shot,) = film.camera.shots
-        found = JumpHeights(film, shot, lambda n: feet[n] - np.indices((100, 4), np.float32)[0])
-        return np.array([*map(found.at, range(len(feet)))])
+def lifts(feet, tilts=0):
+    """Return the jump heights of a figure of 30 rows in 100, filmed by a camera that has tilted up by some rows."""
+    film, rows = footage(len(feet)), np.indices((100, 4), np.float32)[0]
+    (shot,), tilts = film.camera.shots, np.broadcast_to(tilts, len(feet))
+    shot.moved[:, 1] = tilts / 100
+    found = JumpHeights(film, shot, lambda n: 15 - np.abs(rows + 15.5 - feet[n] - tilts[n]))
+    return np.array([*map(found.at, range(len(feet)))])
 
+
+def test_a_figure_is_in_the_air_during_a_jump_and_not_while_it_walks_nearer():
     assert lifts([*[80] * 16, 70, 60, 70, *[80] * 16])[15:20] == pytest.approx(
         [0, 0.1, 0.2, 0.1, 0], abs=0.01
     )
     assert lifts(range(50, 90)).max() < 0.01
+
+
+JUMP = np.pad(np.round(25 * (1 - np.linspace(-1, 1, 19) ** 2)), 24)
+
+
+@pytest.mark.parametrize("follows", [0, 1], ids=["still", "followed"])
+@pytest.mark.parametrize(
+    "seen", [np.s_[30:], np.s_[36:], np.s_[:30], np.s_[:37]], ids=lambda x: f"{x.start}-{x.stop}"
+)
+def test_a_jump_at_either_end_of_a_shot_is_measured(seen, follows):
+    jump = JUMP[seen]
+    assert lifts(80 - jump, follows * jump) == pytest.approx(jump / 100, abs=0.015)
+
+
+def test_a_jump_towards_the_camera_lasts_until_the_landing():
+    ground = np.round(np.interp(range(len(JUMP)), (24, 42), (60, 80)))
+    assert lifts(ground - JUMP) == pytest.approx(JUMP / 100, abs=0.025)
+
+
+@pytest.mark.parametrize(
+    "feet",
+    [
+        pytest.param(80 - 3 * (np.arange(48) % 8 < 3), id="strides"),
+        pytest.param(50 + 5 * (np.arange(60) // 12), id="steps"),
+        pytest.param(np.interp(range(48), (0, 12), (70, 80)), id="stops"),
+        pytest.param(35 + 60 / (1 + np.arange(48) / 8), id="drives off"),
+    ],
+)
+@pytest.mark.parametrize("way", [1, -1], ids=["forwards", "backwards"])
+def test_whoever_walks_or_drives_stays_on_the_ground(feet, way):
+    assert not lifts(np.round(feet[::way])).any()
 
 
 @pytest.mark.parametrize("frames", [24, 90])

@@ -15,13 +15,21 @@ class Shot(SimpleNamespace):
         return COUNT
 
 
-def stance(top=0.3, feet=0.8):
-    return Stance(*(np.broadcast_to(x, COUNT) for x in (top, feet, 0.7)))
+def shot_of(pan=(0, 0)):
+    return Shot(aspect=16 / 9, moved=np.outer(range(COUNT), pan))
 
 
-def vantage(pan, ground, standing=None):
-    shot = Shot(aspect=16 / 9, moved=np.outer(range(COUNT), pan))
-    return Vantage.of(shot, 0.45, standing or stance(), lambda *_: (*ground, 0))
+def stance():
+    return Stance.of([[(0.3, 0.8, 0.7)]] * COUNT, shot_of(), None)
+
+
+def vantage(pan, ground):
+    return Vantage.of(shot_of(pan), 0.45, stance(), lambda *_: (*ground, 0))
+
+
+def horizons(casts, pan=(0, 0), part="ground"):
+    standing = Stance.of(casts, shot := shot_of(pan), None)
+    return Vantage.of(shot, standing.horizon(part, None), standing, lambda *_: (0, 0, 0)).horizons
 
 
 def carried(vantage, frame, point):
@@ -49,9 +57,19 @@ def test_a_shake_moves_the_far_land_with_the_ground_and_a_long_pan_leaves_it_in_
     assert np.abs(panned.turns).max() < 16 / 9 / 2
 
 
-def test_the_horizon_stays_above_somebody_who_walks_away():
+@pytest.mark.parametrize("part", ["ground", "sky"])
+def test_the_horizon_stands_still_well_above_somebody_who_walks_away(part):
     feet = np.linspace(0.9, 0.35, COUNT)
-    assert (vantage((0, 0), (0, 0), stance(feet - 0.2, feet)).horizons < feet).all()
+    rows = horizons([[(row - 0.2, row, 0.5)] for row in feet], part=part)
+    assert np.ptp(rows) == 0
+    assert (feet - rows).min() > 0.09
+
+
+@pytest.mark.parametrize("tilt", [0, 0.005])
+def test_the_horizon_is_above_a_far_member_who_enters_late(tilt):
+    lead, far = (0.3, 0.9, 0.5), (0.3, 0.45, 1.2)
+    rows = horizons([[lead, None]] * 25 + [[None, far]] * (COUNT - 25), (0, tilt))
+    assert 0.3 < rows[25:].max() < 0.36
 
 
 @pytest.mark.parametrize(
@@ -65,5 +83,5 @@ def test_the_horizon_comes_from_the_shot_or_from_the_subject(part, filmed, wante
 
 def test_the_feet_of_a_car_that_drives_off_do_not_lag_at_the_end_of_the_shot():
     feet = np.linspace(0.9, 0.3, COUNT)
-    steadied = Stance.of([(row - 0.2, row, 0.5) for row in feet], Shot(), None)
+    steadied = Stance.of([[(row - 0.2, row, 0.5)] for row in feet], shot_of(), None)
     np.testing.assert_allclose(steadied.feet, feet)

@@ -225,8 +225,7 @@ class Placement:
     @cached_property
     def stance(self) -> Stance:
         cast = self.region.cast
-        leads = [next(iter(cast.stances(row)), None) for row in self._rows] if cast else []
-        return Stance.of(leads, self.shot, self.framing)
+        return Stance.of([*map(cast.stances, self._rows)] if cast else [], self.shot, self.framing)
 
     def vantage(self, staging: Staging) -> Vantage:
         """Return the virtual camera of a new background. If the subject's feet are cut off, it follows the old background."""

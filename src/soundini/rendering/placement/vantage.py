@@ -19,9 +19,7 @@ from soundini.scene.shot import ShotFootage
 _SCALE_AT_HORIZON = 0.2  # scale of the ground at the horizon, relative to the frame's bottom
 _SWATCH_SIDE = 0.72  # side of the nearest swatch, relative to the frame's shorter side
 _MAX_HORIZON_SHIFT = 0.14  # maximum shift of the horizon due to camera tilt
-_HORIZON_ABOVE_FEET = {"ground": (0.6, 0.35), "sky": (0.3, 0.22)}
-"""Default and minimum height of the horizon above the subject's feet, in subject heights, for a ground or a sky effect."""
-_MIN_HORIZON_ABOVE_FEET = 0.14  # hard minimum in every frame, in subject heights
+_HORIZON_ABOVE_FEET = {"ground": 0.6, "sky": 0.3}  # by default, in subject heights
 _HORIZON_RANGES = {"ground": (0.27, 0.6), "sky": (0.52, 0.78)}
 """Limits of the horizon's row. They leave room for the effect, and for the scenery on the other side of the horizon."""
 _SMOOTHING_FRAMES = 13  # so that the subject's footsteps do not shake the horizon
@@ -30,47 +28,50 @@ _DEFAULT_HEAD_AND_FEET = (0.4, 0.85)  # rows for a shot without a subject
 
 @dataclass(frozen=True, eq=False)
 class Stance:
-    """The subject's position in each of ``T`` frames: its top row, the row of its feet, and its column."""
+    """The row of the subject's feet and its column in each of ``T`` frames, and its usual height.
 
-    tops: np.ndarray
+    Args:
+        limit: the lowest base row of a horizon that stays clear of every member's feet through the whole shot.
+    """
+
     feet: np.ndarray
     columns: np.ndarray
+    height: float
+    limit: float
 
     @classmethod
     def of(
         cls,
-        measured: Sequence[tuple[float, float, float] | None],
+        measured: Sequence[Sequence[tuple[float, float, float] | None]],
         shot: ShotFootage,
         framing: Framing,
     ) -> Self:
-        """Interpolate across frames without the subject. If no frame has it, use the usual position of the shot's figures."""
-        by_frame = {frame: each for frame, each in enumerate(measured) if each}
-        if not by_frame:
+        """Follow the first of each frame's members, the lead. If no frame has it, use the usual position of the figures."""
+        leads = {frame: cast[0] for frame, cast in enumerate(measured) if cast and cast[0]}
+        if not leads:
             rows = np.flatnonzero(framing.subject.max(1) > 0.5) + 1
             ends = rows[[0, -1]] / len(framing.subject) if len(rows) else _DEFAULT_HEAD_AND_FEET
-            by_frame = {0: (*ends, shot.aspect / 2)}
-        columns = np.array([*by_frame.values()]).T
-        curves = (np.interp(range(len(shot)), [*by_frame], values) for values in columns)
-        return cls(*map(_smoothed, curves))
+            leads = {0: (*ends, shot.aspect / 2)}
+        lead = np.array([*leads.values()]).T
+        tops, feet, columns = (_smoothed(np.interp(range(len(shot)), [*leads], x)) for x in lead)
+        limits = feet - _clearance(feet - tops)
+        for frame, cast in enumerate(measured):
+            for top, foot, _ in filter(None, cast[1:]):
+                limits[frame] = min(limits[frame], foot - _clearance(foot - top))
+        limit = float(_smoothed(limits - _tilts(shot)).min())
+        return cls(feet, columns, float(np.median(feet - tops)), limit)
 
     @property
     def is_cut(self) -> bool:
         """Whether the frame's bottom edge usually cuts off the feet."""
         return bool(np.median(self.feet) > 0.985)
 
-    @property
-    def height(self) -> float:
-        return float(np.median(self.feet - self.tops))
-
     def horizon(self, part: Part, filmed: float | None) -> float:
         """Return the base row of the new horizon. ``filmed`` is the row of the real horizon, if the shot has one."""
-        usual, least = _HORIZON_ABOVE_FEET[part]
-        feet = float(np.median(self.feet))
-        row = feet - usual * self.height
+        row = float(np.median(self.feet)) - _HORIZON_ABOVE_FEET[part] * self.height
         if filmed is not None and part == "ground" and not self.is_cut:
-            row = min(filmed, feet - least * self.height)
-        row = min(float(np.clip(row, *_HORIZON_RANGES[part])), feet - least * self.height)
-        return round(max(row, 0.05), 3)
+            row = filmed
+        return round(max(min(float(np.clip(row, *_HORIZON_RANGES[part])), self.limit), 0.05), 3)
 
 
 @dataclass(frozen=True, eq=False)
@@ -97,11 +98,7 @@ class Vantage:
 
     @classmethod
     def of(cls, shot: ShotFootage, horizon: float, stance: Stance, motion: GroundMotion) -> Self:
-        right, down = shot.moved.T
-        tilts = np.tanh((down - np.median(down)) / _MAX_HORIZON_SHIFT)
-        horizons = horizon + _MAX_HORIZON_SHIFT * tilts
-        lowest = stance.feet - _MIN_HORIZON_ABOVE_FEET * (stance.feet - stance.tops)
-        horizons = np.minimum(horizons, np.maximum(lowest, 0.03)).clip(0.03, 0.95)
+        right, horizons = shot.moved[:, 0], (horizon + _tilts(shot)).clip(0.03, 0.95)
         turns = np.array([vanishing_shift(x, shot.aspect) for x in right - np.median(right)])
         slope = (1 - _SCALE_AT_HORIZON) / max(1 - horizon, 0.05)
         offsets, travels = np.zeros((len(shot), 2)), np.zeros(len(shot))
@@ -127,7 +124,18 @@ class Vantage:
         return np.array(position) / max(depth, _SCALE_AT_HORIZON / 2)
 
 
+def _clearance(height: np.ndarray | float) -> np.ndarray:
+    """Return how far the horizon lies at least above the feet of a figure of some height, which then wades well below it."""
+    return np.maximum(0.3 * height, 0.1)
+
+
+def _tilts(shot: ShotFootage) -> np.ndarray:
+    """Return how far the camera's tilt shifts the horizon down in each frame."""
+    down = shot.moved[:, 1]
+    return _MAX_HORIZON_SHIFT * np.tanh((down - np.median(down)) / _MAX_HORIZON_SHIFT)
+
+
 def _smoothed(curve: np.ndarray) -> np.ndarray:
-    """Return a curve's moving average. The end points are preserved, or the horizon would lag behind a car that drives off."""
+    """Return a curve's moving average. The end points are preserved, or it would lag behind a car that drives off."""
     longer = np.pad(curve, _SMOOTHING_FRAMES // 2, "reflect", reflect_type="odd")
     return np.convolve(longer, np.full(_SMOOTHING_FRAMES, 1 / _SMOOTHING_FRAMES), "valid")

@@ -5,6 +5,7 @@ import pytest
 
 from soundini.rendering.compositing.standing import (
     StandingFigure,
+    carried,
     dry_alpha,
     reflections_of,
     shadows_of,
@@ -37,6 +38,29 @@ def test_a_jump_leaves_the_water_and_its_shadow_stays_on_the_ground():
     assert shadows_of(stands, 0, SIZE)[101:104, 70:90].min() > 0.3
     assert shadows_of(jumps, 0, SIZE)[:130].max() < 0.01
     assert shadows_of(jumps, 0, SIZE)[140:].max() > 0.3
+
+
+def test_a_trailing_foot_leaves_the_water_with_the_jump():
+    body, near, far = np.s_[20:80, 20:140], np.s_[80:120, 20:30], np.s_[80:120, 130:140]
+    (jumps,) = stander(body, near, far, foot=140)
+    assert jumps.ground == pytest.approx(140 - 20)  # in rows from the figure's top
+
+
+@pytest.mark.parametrize(
+    ("number", "box", "foot"),
+    [
+        pytest.param(0, np.s_[80:95, 94:102], 0.7, id="a kept hoof"),
+        pytest.param(0, np.s_[130:170, 80:88], 0.85, id="a post in front"),
+        pytest.param(0, np.s_[80:95, 140:148], 0.475, id="a stone apart"),
+        pytest.param(0, np.s_[20:100, 85:125], 0.5, id="a hut behind"),
+        pytest.param(-2, np.s_[80:95, 94:102], 0.475, id="a far companion"),
+    ],
+)
+def test_only_a_loose_piece_beside_a_figure_hangs_above_its_ground(number, box, foot):
+    body, piece = np.zeros((2, *SIZE), np.float32)
+    body[20:140, 50:90] = piece[box] = 1
+    figures = Figure(-1, body, 0.7), Figure(number, piece, box[0].stop / SIZE[0])
+    assert [carried(each, figures).foot for each in figures] == pytest.approx([0.7, foot])
 
 
 def test_a_body_that_the_frame_cuts_off_does_not_wade():

@@ -1574,10 +1574,10 @@ SHAKING = "impact", "quake"
 @pytest.mark.parametrize(
     ("said", "mask"),
     [
-        *(("sea", {}), ("fire", {}), ("thunderstorm", WHOLE), ("fire", FIGURE)),
+        *(("sea", {}), ("fire", {}), ("fire", FIGURE)),
         *(extra(said, {}) for said in ("rain", "chirp", "thunderstorm", "cricket")),
         *(extra(said, {}) for said in ("explosion", "underwater", "wind")),
-        *(extra("sea", WHOLE), extra("fire", WHOLE), extra("sea", FIGURE)),
+        extra("sea", FIGURE),
     ],
     ids=str,
 )
@@ -1588,6 +1588,92 @@ def test_less_is_less(on_lawn, said, mask):
     )
     assert 0 < quarter < half < 0.85 * full
     assert quarter <= full / 2
+
+
+BARS = 20 * (-1) ** np.arange(128)
+
+
+def marked():
+    """Return a lawn with a pattern of bars beside the person, by which the footage can be recognised."""
+    return np.uint8(view() + np.where(np.arange(128) >= 64, BARS, 0)[:, None])
+
+
+def footage_left(frames):
+    """Return how much of the bars of :func:`marked` shows in each quarter of the frames' height."""
+    columns = frames[..., 64:, :].mean(-1).reshape(*frames.shape[:-3], 4, -1, 64).mean(-2)
+    return columns @ BARS[64:] / (BARS[64:] @ BARS[64:])
+
+
+@pytest.mark.parametrize(
+    "said",
+    ["sea", "thunderstorm", "fire", *map(extra, ("stream", "chirp", "cricket", "explosion"))],
+)
+def test_less_of_a_world_is_calmer_and_dissolves_only_near_0(on_lawn, prepare, monkeypatch, said):
+    def world(amount):
+        with prepare([marked()] * 3, said, WHOLE, effect__amount=amount, sound__times="0") as edit:
+            return frames_in(edit.run(sources(edit)))[-1]
+
+    let_nothing_fly(monkeypatch)
+    faint, calm, full = map(world, (0.05, 0.3, 1))
+    assert np.abs(footage_left(calm)).max() < 0.15
+    assert footage_left(faint) == pytest.approx(0.75, abs=0.15)
+    assert np.abs(calm - full).mean() > 0.5
+
+
+def test_a_calmer_sea_has_lower_crests(on_lawn, prepare):
+    calm, rough = (
+        (view() + on_lawn("sea", WHOLE, effect__amount=x)[-1])[40:, 64:].std((0, 1)).mean()
+        for x in (0.25, 1)
+    )
+    assert calm < 0.7 * rough
+
+
+@pytest.mark.parametrize("said", ["sea", extra("cricket"), extra("fire")])
+def test_a_world_comes_and_goes_everywhere_at_once(on_lawn, prepare, said):
+    with prepare([marked()] * 16, said, WHOLE, sound__during="0.25s-1.75s") as edit:
+        left = footage_left(frames_in(edit.run(sources(edit))))
+    assert ((left > 0.25) & (left < 0.75)).any()
+    assert np.ptp(left, axis=1).max() < 0.2
+
+
+@pytest.mark.parametrize(
+    "said", ["0s:sea,1s:chirp", extra("0s:cricket,1s:sea"), extra("0s:sea,1s:fire")]
+)
+def test_no_footage_shows_between_two_worlds(on_lawn, prepare, said):
+    with prepare([marked()] * 24, said, WHOLE, 16) as edit:
+        assert np.abs(footage_left(frames_in(edit.run(sources(edit))))).max() < 0.2
+
+
+def test_a_sea_lies_under_the_sky_of_another_sound(on_lawn, prepare):
+    night = [{"sound__heard_as": "cricket"}]
+    day, dark = (
+        (view() + change_of(prepare([view()], "sea", WHOLE, also=also))[0])[:12, 64:].mean()
+        for also in ([], night)
+    )
+    assert dark < day / 2
+
+
+def test_a_low_curve_leaves_a_world_whole(on_lawn, prepare):
+    with prepare([marked()] * 3, "sea", WHOLE, sound__envelope="off*0s:0.5,1s:0.5") as edit:
+        assert np.abs(footage_left(frames_in(edit.run(sources(edit))))).max() < 0.15
+
+
+@pytest.mark.parametrize(("rows", "foot"), [(np.s_[30:40], 0.95), (np.s_[4:14], 14 / 72)])
+def test_no_foam_hangs_in_the_air(on_lawn, prepare, monkeypatch, rows, foot):
+    """A soft outline in a jump stirs no water, and neither does a kept piece in the sky."""
+
+    def sea(*figures):
+        monkeypatch.setattr("soundini.editing.passes.parsed_cast", lambda _: figures)
+        with prepare([view()], "sea", WHOLE) as edit:
+            return frames_in(edit.run(sources(edit)))[0]
+
+    alpha = np.zeros((72, 128), np.float32)
+    alpha[rows, 90:110] = 1
+    alpha = cv2.blur(alpha, (3, 3))
+    around = (cv2.dilate(alpha, np.ones((7, 7))) > 0) & (alpha == 0)
+    around[rows.stop + 2 :] = False
+    change = sea(Figure(-1, alpha, foot, "person")) - sea()
+    assert np.abs(change[around]).max() < 4
 
 
 @pytest.mark.parametrize(

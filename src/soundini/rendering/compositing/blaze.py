@@ -13,12 +13,10 @@ from soundini.base.pixels import add_scaled, blend, blur, lerp, scale, screen, s
 from soundini.base.seeds import stable_seed
 from soundini.kit.layout import Spot
 from soundini.rendering.compositing.elements import add_flash, add_sparks, flame_size, flame_warp
-from soundini.rendering.compositing.fronts import risen
 from soundini.rendering.compositing.layers import blur_widely, lay_over
 from soundini.rendering.compositing.place import Place
 from soundini.rendering.compositing.standing import reflections_of
 from soundini.rendering.compositing.stream import Frame
-from soundini.sound.track.dynamics import FULL_FROM
 
 _ROWS_BEHIND = ((0.0, 0.42, 0.65), (0.2, 0.6, 0.9), (0.4, 0.75, 1.0))
 """For each row behind the subject: its share of the way from the horizon to the feet, its height, and its brightness."""
@@ -52,7 +50,8 @@ def show_blaze(place: Place, flames: np.ndarray, *, is_wall: bool) -> Frame:
         add_sparks(behind, at, Spot(place.horizon, width / height / 2, 1, width / height))
         _lay_row(place, in_front, flames, len(_ROWS_BEHIND), 1.1, _FRONT_ROW_HEIGHT)
     else:
-        cloud = Spot(place.horizon + 0.12, width / height / 2 + place.turn, 1.0, 1.1)
+        size = at.amount**0.5
+        cloud = Spot(place.horizon + 0.12, width / height / 2 + place.turn, size, 1.1 * size)
         lay_over(behind, flames, cloud)
         add_flash(behind, at, cloud, at.age)
     glow = cv2.resize(behind[..., 0] + in_front[..., 0], (48, 32), interpolation=cv2.INTER_AREA)
@@ -65,8 +64,7 @@ def show_blaze(place: Place, flames: np.ndarray, *, is_wall: bool) -> Frame:
     screen(plate, tint(0.45 * glow * place.far.banks, _FIRELIGHT).clip(0, 1))
     plate = add_scaled(colours, plate, 1 - behind[..., 3].clip(0, 1)).clip(0, 1)
     screen(plate, _BLOOM_STRENGTH * blur_widely(clipped, 0.02 * height))
-    burning = place.show(plate, min(1, at.held / FULL_FROM), foreground=in_front)
-    return risen(burning, at.shown if is_wall else at.amount)
+    return place.show(plate, foreground=in_front)
 
 
 def _scorched_ground(place: Place, flames: np.ndarray, row: float, glow: np.ndarray) -> np.ndarray:
@@ -79,7 +77,7 @@ def _scorched_ground(place: Place, flames: np.ndarray, row: float, glow: np.ndar
     light += cv2.transform(reflection, np.diag(_REFLECTION_TINT))
     ground = scale(light, np.tanh(stone) * 1.3 * (1 - 0.85 * np.sqrt(subject_reflection)))
     heat = smoothstep(stone, 0.62, 0.2) * smoothstep(heights, -0.2, -1.2)
-    ground += tint(heat * (0.6 + 0.4 * place.at.level), _EMBER_COLOUR)
+    ground += tint(heat * (0.6 + 0.4 * place.at.level * place.at.amount), _EMBER_COLOUR)
     return place.with_shadows(ground.clip(0, 1), 0)
 
 
@@ -88,7 +86,7 @@ def _lay_row(
 ) -> None:
     """Lay copies of the flames side by side into a layer. They move with the ground, and each has its own outline."""
     at, aspect = place.at, layer.shape[1] / len(layer)
-    size *= flame_size(at) * at.amount**0.5 * min(1, aspect) ** 0.3
+    size *= flame_size(at) * min(1, aspect) ** 0.3
     step, shift = _FLAME_SPACING * _FLAME_ASPECT * size, place.travel_at(row)
     sides = smoothstep(np.abs(np.linspace(-1, 1, flames.shape[1], dtype=np.float32)), 1, 0.75)
     roots = smoothstep(np.linspace(0, 1, len(flames), dtype=np.float32), 1, 0.9)
@@ -96,7 +94,7 @@ def _lay_row(
     for copy in range(math.floor(-shift / step) - 1, math.ceil((aspect - shift) / step) + 2):
         rng = np.random.default_rng(stable_seed(at.seed, number, copy))
         column = shift + step * (copy + rng.uniform(-0.2, 0.2))
-        height = size * rng.uniform(0.75, 1.2)
+        height = size * at.amount**0.5 * rng.uniform(0.75, 1.2)
         if row > 1:  # the front row must not hide the subject
             distance = abs(column - place.stance.columns[place.at.number_in_shot])
             height *= 0.3 + 0.7 * float(smoothstep(distance, _CLEARING, 2.5 * _CLEARING))
@@ -118,4 +116,4 @@ def _billowing_smoke(place: Place) -> np.ndarray:
     down, right = (amplitude * place.to_plate_size(noise) for noise in noises)
     x, y = columns + right, rows + down
     smoke = cv2.remap(place.far.picture, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT)
-    return scale(smoke, np.full(place.size, 0.7 + 0.4 * at.level, np.float32))
+    return scale(smoke, np.full(place.size, 0.7 + 0.4 * at.level * at.amount, np.float32))

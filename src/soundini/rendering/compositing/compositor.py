@@ -137,7 +137,7 @@ def composited(
         for item in stream:
             if isinstance(item, Frame):
                 waiting.append(replace(item, mask=np.empty(0)))  # the edit hands it back
-                item = _unfaded(replace(item, hidden=None))
+                item = _unfaded(replace(item, hidden=None, covered=item.hidden))
             yield item
 
     def finish(item: Frame, original: Frame, row: int) -> Frame:

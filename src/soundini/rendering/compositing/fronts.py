@@ -30,7 +30,12 @@ _OVERLAP = 0.25
 
 
 def between_fronts(
-    frame: Frame, spread: float, displaced: float, *, descends: bool, foams: bool = False
+    frame: Frame,
+    spread: float,
+    displaced: float = 0,
+    *,
+    descends: bool = False,
+    foams: bool = False,
 ) -> Frame:
     """Show only the part of an edit between two fronts: one that reveals it, and one that removes it.
 
@@ -86,11 +91,6 @@ def faded(frame: Frame, share: float) -> Frame:
         return frame
     edited = cv2.addWeighted(frame.edited, share, frame.source, 1 - share, 0)
     return replace(frame, edited=edited).with_scaled_occlusion(share)
-
-
-def risen(frame: Frame, share: float, *, foams: bool = False) -> Frame:
-    """Wipe an edit in from the bottom, so that only the fraction ``share`` of it is visible."""
-    return between_fronts(frame, share, 0, descends=False, foams=foams)
 
 
 def _arrival_order(image: np.ndarray, *, descends: bool, is_water: bool) -> np.ndarray:

@@ -27,7 +27,7 @@ from soundini.kit.scene import Scene
 from soundini.rendering.compositing.floor import Floor
 from soundini.rendering.compositing.layers import CuedFrame, blur_widely
 from soundini.rendering.compositing.scenery import Scenery
-from soundini.rendering.compositing.standing import StandingFigure, shadows_of
+from soundini.rendering.compositing.standing import StandingFigure, carried, shadows_of
 from soundini.rendering.compositing.stream import Frame
 from soundini.rendering.placement.staging import Staging
 from soundini.rendering.placement.vantage import Stance, Vantage
@@ -39,9 +39,11 @@ from soundini.scene.subject import (
     things_alpha,
     without_holes,
 )
+from soundini.sound.track.dynamics import FULL_FROM
 
 _DEFOCUSED_SIDE = 480  # longer side of the plate behind a close-up, in pixels
 _WORLD_SIDE = 960
+_WHOLE_FROM = 0.2  # below this amount, a world dissolves into the footage
 _DEFOCUS_RADIUS = 0.0072  # radius of the defocus disc, relative to the frame's longer side
 _BOKEH_GAIN = 5.0  # restores the brightness of clipped highlights
 _FACE_LIMITS = (0.78, 1.12, 0.045)
@@ -132,7 +134,7 @@ class Place:
     def show(
         self,
         plate: np.ndarray,
-        cover: float,
+        cover: float = 1,
         sunk: np.ndarray | None = None,
         foreground: np.ndarray | None = None,
     ) -> Frame:
@@ -140,10 +142,11 @@ class Place:
 
         Args:
             cover: the transition from the old background (0) to the place (1). In between, the old background is blurred.
+                A world is never blurred, and dissolves into the footage as it comes and goes.
             sunk: the alpha of the subject's parts that the plate's ground hides.
             foreground: premultiplied RGBA of flames in front of the subject.
         """
-        scene, (alpha, table) = self.at.scene, self._kept_alphas()
+        at, scene, (alpha, table) = self.at, self.at.scene, self._kept_alphas()
         background = shrink((1 - alpha) * (1 - table), plate.shape[1::-1]) ** 4 + 1e-6
         plate = self._with_motion_blur(plate) if self.staging.is_world else _defocused(plate)
         if cover < 1:
@@ -161,12 +164,13 @@ class Place:
             image[box] = blend(image[box], subject, dry[box])
         footage_alpha = 1 - (1 - dry) * (1 - table)
         if foreground is not None:
-            *colours, opacity = cv2.split(cover * _enlarged(foreground, scene).clip(0, 1))
+            *colours, opacity = cv2.split(_enlarged(foreground, scene).clip(0, 1))
             image = add_scaled(cv2.merge(colours), image, 1 - opacity)
             footage_alpha *= 1 - opacity
-        if (shown := min(1, 4 * cover)) < 1:
+        whole = at.arrived * min(1, at.held / FULL_FROM) * min(1, at.amount / _WHOLE_FROM)
+        if (shown := whole if self.staging.is_world else min(1, 4 * cover)) < 1:
             image = lerp(scene.picture, image, shown)
-        return self.at.with_scene(image, None, shown * (1 - footage_alpha))
+        return at.with_scene(image, None, shown * (1 - footage_alpha))
 
     def _subject_gain(self, plate: np.ndarray, background: np.ndarray) -> np.ndarray:
         """Return the gain on the subject's colours, by the mean colours of the plate and of the filmed ``background``."""
@@ -222,8 +226,8 @@ class Place:
     @cached_property
     def standing(self) -> list[StandingFigure]:
         """The figures that stand on the ground of a world."""
-        figures = self.at.scene.layers.figures if self.staging.is_world else ()
-        return list(filter(None, (StandingFigure.of(each, self.size) for each in figures or ())))
+        figures = (self.at.scene.layers.figures if self.staging.is_world else ()) or ()
+        return [*filter(None, (StandingFigure.of(carried(x, figures), self.size) for x in figures))]
 
     @property
     def _ground_plane(self) -> tuple[np.ndarray, tuple[int, int]]:

@@ -30,10 +30,11 @@ from soundini.sound.hearing.table import Look
 _SEAM_WIDTH = 0.14
 """Fraction of an image's width over which its two ends are cross-faded, so that a pan reveals no edge."""
 _CAST_EXPONENT = 0.2  # a place takes the footage's colour cast to this power
-_REPLACED_CHANGE = (6, 18)  # change in grey levels, from the filmed sky to another sound's sky
-_DEPTH_IN_WATER = (0.09, 0.15)  # sinking depth in calm and in rough water, in figure heights
+_DEPTH_IN_WATER = 0.14  # in figure heights; in less, a figure seems to stand on the water
 _DEPTH_IN_PLANTS = 0.07
 _DEPTH_ON_FLAT = 0.012
+_CALM_CONTRAST = 0.07  # how far a world's colours still vary at the lowest amount
+_FOAM_REACH = 1.6  # height up to which a figure stirs foam, relative to its sinking depth
 _WATER_GLOSS = (0.75, 0.5)  # strength of reflections in calm and in rough water
 _STONE_GLOSS = (0.22, 0.88)  # the same on wet stone and in a pool
 _WET_STONE = np.array((0.2, 0.2, 0.17), np.float32)
@@ -45,7 +46,10 @@ _BANK_TINT = np.array((0.55, 0.68, 0.45), np.float32)  # tint of water that refl
 def show_surface(place: Place, tiling: Tiling) -> Frame:
     """Return the frame with its background replaced by a place that shows the sampled image in ``tiling``."""
     assert isinstance(tiling.tile, Projection)
-    picture, sunk = tiling.tile.sharp[..., :3], None
+    picture, sunk, is_world = tiling.tile.sharp[..., :3], None, place.staging.is_world
+    if is_world and (amount := place.at.amount) < 1:  # crests, blossoms and bolts fade
+        grain = np.tanh((picture - blur_widely(picture, 0.03 * len(picture))) / _CALM_CONTRAST)
+        picture = lerp(np.median(picture, (0, 1)) + _CALM_CONTRAST * grain, picture, amount)
     if place.staging.part == "ground":
         plate, sunk = _ground_plate(place, picture, tiling)
     else:
@@ -56,7 +60,7 @@ def show_surface(place: Place, tiling: Tiling) -> Frame:
         if place.staging.horizon < 1:
             plate, sunk = _with_land_below(place, plate, tiling.look)
     plate = cv2.transform(plate, np.diag(_footage_gain(place.small)))
-    return place.show(plate, tiling.cover, sunk)
+    return place.show(plate, 1 if is_world else tiling.cover * place.at.shown, sunk)
 
 
 def _distant_plate(place: Place, picture: np.ndarray) -> np.ndarray:
@@ -145,7 +149,7 @@ def _on_land(place: Place, plate: np.ndarray, depth: float) -> tuple[np.ndarray,
 def _in_water(place: Place, plate: np.ndarray, tiling: Tiling) -> tuple[np.ndarray, np.ndarray]:
     """Add the subject's reflection, shadow and foam to a plate of water."""
     roughness, waves = float(smoothstep(tiling.level, *ROUGHENING_LEVELS)), _relief(grey(plate))
-    depth = float(lerp(*_DEPTH_IN_WATER, roughness)) if floods(tiling.look) else _DEPTH_ON_FLAT
+    depth = _DEPTH_IN_WATER if floods(tiling.look) else _DEPTH_ON_FLAT
     sunk = _sunk_alpha(place, depth * (1 + 0.3 * cv2.blur(waves, (9, 9))))
     if not place.standing:
         return plate, sunk
@@ -156,27 +160,32 @@ def _in_water(place: Place, plate: np.ndarray, tiling: Tiling) -> tuple[np.ndarr
     plate = place.with_shadows(plate, depth, 0.35)
     if not floods(tiling.look):
         return plate, sunk
+    # Only what reaches the surface stirs it. A soft outline in the air would count as half sunk.
     front = shrink(place.at.scene.layers.front, sunk.shape[::-1])
+    front = front * _sunk_alpha(place, np.full_like(waves, _FOAM_REACH * depth))
     size = round(len(plate) * min(1, 1.6 * place.stance.height))
     plate, wet = add_foam(plate, 1 - front * (1 - sunk), front, size, roughness)
     return plate, wet * sunk
 
 
 def _sunk_alpha(place: Place, depth: np.ndarray) -> np.ndarray:
-    """Return the alpha of the figures' parts that are less than ``depth`` of their heights above the ground."""
+    """Return the alpha of the figures' parts that are less than ``depth`` of their heights above open ground or water."""
     figures_alpha = dry_alpha(place.standing, np.full_like(depth, -9))
-    return (1 - (dry_alpha(place.standing, depth) + 1e-4) / (figures_alpha + 1e-4)).clip(0, 1)
+    dry = (dry_alpha(place.standing, depth) + 1e-4) / (figures_alpha + 1e-4)
+    return (1 - dry).clip(0, 1) * (1 - place.far.banks)
 
 
 def _with_earlier_sky(place: Place, plate: np.ndarray, sky: np.ndarray) -> np.ndarray:
-    """Keep the sky that another sound has put behind the subject."""
-    frame = place.at.frame
-    if frame.source is frame.seen.picture:
+    """Keep the sky that another sound has put behind the subject, without the footage that shows through it as it dissolves."""
+    frame, inside = place.at.frame, place.at.stage.inside
+    if frame.covered is None or not (sky > 0.5).any():
         return plate
-    change = cv2.absdiff(*map(place.at.stage.inside, (frame.source, frame.seen.picture)))
-    change = shrink(change, sky.shape[::-1]).max(2).astype(np.float32)
-    is_replaced = float(smoothstep(np.average(change, weights=sky + 1e-6), *_REPLACED_CHANGE))
-    return blend(plate, place.small, is_replaced * sky)
+    covered, filmed = (
+        shrink(inside(x), sky.shape[::-1]) for x in (frame.covered, frame.seen.picture)
+    )
+    share = float(np.median(covered[sky > 0.5]))
+    earlier = (place.small - np.float32((1 - share) / 255) * filmed) / max(share, 1e-3)
+    return blend(plate, earlier.clip(0, 1), share * sky)
 
 
 def _relief(light: np.ndarray) -> np.ndarray:

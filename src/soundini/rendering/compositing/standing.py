@@ -5,7 +5,8 @@ heights. The *waterline* is the row at which water, or grass, begins to hide a f
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from itertools import compress
 from typing import Self
 
 import cv2
@@ -17,6 +18,7 @@ from soundini.scene.figures import Figure
 
 _MAX_STRIDE = 0.13  # maximum height of the farther foot above the nearer one
 _MAX_SLOPE = 0.3  # maximum slope of the ground line between the feet
+_MAX_PIECE_SHARE = 0.25  # maximum area of a piece that a figure carries, relative to that figure
 _SOFTNESS = 0.008  # half the width of a waterline
 _MAX_FOOT_WIDTH = 0.12  # if a figure is wider at the frame's bottom, more than a foot is cut off
 _SHADOW_LENGTH = 0.2  # length of a cast shadow towards the camera
@@ -55,9 +57,10 @@ class StandingFigure:
         slant = _MAX_SLOPE * np.arange(columns)
         left = np.maximum.accumulate(ends + slant) - slant
         right = np.maximum.accumulate((ends - slant)[::-1])[::-1] + slant
-        ground = np.maximum(np.maximum(left, right), ends.max() - _MAX_STRIDE * height)
-        ground = cv2.blur(ground[None], (round(0.15 * height) | 1, 1))[0]
         jump = max(0.0, figure.foot * rows - ends.max())
+        stride = max(0.0, _MAX_STRIDE * height - jump)  # the ground below a jump is level
+        ground = np.maximum(np.maximum(left, right), ends.max() - stride)
+        ground = cv2.blur(ground[None], (round(0.15 * height) | 1, 1))[0]
         cut_off = 4 * max(0.0, solid[-2].sum() - _MAX_FOOT_WIDTH * height)
         margin, top = round(_MARGIN * (height + jump)) + 2, tight[0].start
         box = np.s_[top:, max(0, tight[1].start - margin) : tight[1].stop + margin]
@@ -77,6 +80,16 @@ class StandingFigure:
         below = self.below(depth)
         source_rows = np.where(below > 0, rows - below * (1 + 1 / length), np.float32(-9))
         return cv2.remap(field, columns - aside, source_rows, cv2.INTER_LINEAR)
+
+
+def carried(piece: Figure, figures: Sequence[Figure]) -> Figure:
+    """Give an untracked piece beside a much larger figure, such as a kept hoof, that figure's ground if it hangs above it."""
+    if piece.id:
+        return piece
+    small, *bodies = (shrink(each.alpha, (64, 64)) for each in (piece, *figures))
+    near, least = cv2.dilate(small, np.ones((9, 9))) > 0, small.sum() / _MAX_PIECE_SHARE
+    carriers = compress(figures, (x.sum() > least and x[near].any() for x in bodies))
+    return replace(piece, foot=max(each.foot for each in (piece, *carriers)))
 
 
 def dry_alpha(standing: Sequence[StandingFigure], depth: np.ndarray) -> np.ndarray:

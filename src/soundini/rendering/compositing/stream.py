@@ -58,6 +58,7 @@ class Frame:
         overlay: the kept captions and logos, if there are any. ``front`` includes their opaque part.
         added: the matte of the areas that the user added to the region, without black bars.
         hidden: the combined opacity of all passes so far over the footage, or None. It is the minimum alpha of an exported layer.
+        covered: the ``hidden`` of the earlier passes, while a pass collects its own.
 
     Shape:
         ``source``, ``edited``: ``uint8 [H, W, 3]``; ``mask``, ``front``, ``hidden``: ``float32 [H, W]`` in [0, 1].
@@ -73,6 +74,7 @@ class Frame:
     added: np.ndarray | None = field(default=None, kw_only=True)
     history: Drawn | None = field(default=None, kw_only=True)
     hidden: np.ndarray | None = field(default=None, kw_only=True)
+    covered: np.ndarray | None = field(default=None, kw_only=True)
 
     def passed_on(self, mask: np.ndarray) -> Frame:
         """Return the frame that the next pass begins with. Its history is dropped if a sampling pass has changed it."""

@@ -18,9 +18,8 @@ from soundini.effects.thunderstorm import thunderstorm
 from soundini.method.flow import FlowPairs, estimate_pairs
 from soundini.models.flow.smoothing import region_motion
 from soundini.models.geometry import binary, extrapolate, mask_to_model, ramp, soften, to_model
-from soundini.rendering.compositing.fronts import COVERED, between_fronts, cover_of, faded, risen
+from soundini.rendering.compositing.fronts import COVERED, between_fronts, cover_of, faded
 from soundini.rendering.compositing.layers import BOLT_DECAY_SECONDS, CuedFrame
-from soundini.rendering.compositing.place import Place
 from soundini.rendering.compositing.plates import free_column, show_surface
 from soundini.rendering.compositing.stream import Frame, figures_of
 from soundini.rendering.compositing.surface import ROUGHENING_LEVELS, Tiling, begin_surface
@@ -34,7 +33,7 @@ from soundini.sampling.pipeline.start import Start, prepare_start
 from soundini.sampling.pipeline.timeline import per_frame
 from soundini.sound.hearing.looks import Flowing, is_sky
 from soundini.sound.hearing.table import Look
-from soundini.sound.track.dynamics import FULL_FROM, LASTING
+from soundini.sound.track.dynamics import LASTING
 
 _MARGIN = 0.03
 """Margin sampled beyond a surface's mask, as a fraction of the crop's longer side. Moving figures uncover it."""
@@ -55,8 +54,6 @@ _TROUGH_DEPTH = 0.12
 _TROUGH_LIGHTENING = 0.55
 _NEUTRAL_SKY_LEVEL = 0.8
 """Level of the sound at which a sky is as bright as it was sampled."""
-_WORLD_RISE_EXPONENT = 1.6
-"""Exponent on the progress of a rising background. At half way it then ends below its horizon, with no strip of sky."""
 _FLASH_LEVEL = 0.6
 """Reduction of a storm's level at the peak of a bolt, which brightens the scene."""
 
@@ -133,32 +130,22 @@ class _SurfaceCompositor(SequenceCompositor):
         flash = self.is_storm * at.peak * math.exp(-at.age / BOLT_DECAY_SECONDS)
         level = at.held - _FLASH_LEVEL * flash if self.is_storm else at.level
         projection, cover = Projection.of(to_array(image), self.box), cover_of(at, self.look)
+        if self.staging.is_world:
+            level *= at.amount
         if self.look.treatment in LASTING:  # a quiet sunrise is smaller, and no brighter
             cover, level = min(at.held / COVERED, 1), _NEUTRAL_SKY_LEVEL
-        if self.staging.is_world:  # at partial opacity, the old scene would show as haze
-            cover = min(at.held / FULL_FROM, 1)
         tiling = Tiling(
             projection, self.look, Flowing(), cover, level, foams=self.foams, flash=flash
         )
         if self.surroundings:
-            return partial(self._show_place, self.surroundings.place(at, self.drafts), tiling)
+            return partial(show_surface, self.surroundings.place(at, self.drafts), tiling)
         is_water = self.look.treatment == "water"
         has_things = self.look.treatment == "still" and not is_sky(self.look)
         if has_things or (is_water and self.staging.mode == "rising"):
             return begin_surface(at, replace(tiling, share=at.shown))
         render = begin_surface(at, tiling)
-        show_partly = partial(risen, foams=self.foams) if is_water else faded
+        show_partly = partial(between_fronts, foams=self.foams) if is_water else faded
         return lambda: show_partly(render(), at.shown)
-
-    def _show_place(self, place: Place, tiling: Tiling) -> Frame:
-        """Wipe a sharp background in from below, or from above if it is a sky. Cross-fade a blurred one behind a portrait."""
-        shown = place.at.shown
-        if not self.staging.is_world:
-            return show_surface(place, replace(tiling, cover=tiling.cover * shown))
-        descends = self.staging.part != "ground"
-        shown **= 1 if descends else _WORLD_RISE_EXPONENT
-        frame = show_surface(place, tiling)
-        return between_fronts(frame, shown, 0, descends=descends, foams=self.foams)
 
 
 class SurfaceWindow(RegionWindow):

@@ -75,6 +75,9 @@ class SceneSampler(Sampler):
         levels = (float(x[0]) for x in (sound.level, sound.held, sound.peak, sound.age))
         level, held, peak, age = levels
         placement, shares = self.placement_of(row), (self.amount, float(self.arrived[row]))
+        if sound.curve is not None and self.staging_of(row).is_world:  # it acts as an amount
+            curve = max(float(sound.curve[0]), 1e-3)
+            shares = shares[0] * curve, min(1, shares[1] / curve)
         return CuedFrame(
             frame, cue, placement, seconds, level, held, peak, age, sound.push, *shares
         )

@@ -21,7 +21,7 @@ from soundini.method.filters import resized
 from soundini.method.flow import FlowPairs
 from soundini.method.terms import WindowInputs
 from soundini.models.geometry import binary
-from soundini.rendering.compositing.fronts import between_fronts
+from soundini.rendering.compositing.fronts import between_fronts, faded
 from soundini.rendering.compositing.layers import CuedFrame
 from soundini.rendering.compositing.scenery import Scenery
 from soundini.rendering.compositing.stream import Frame, edit_in_threads
@@ -259,8 +259,11 @@ def _cross_fade(old: Frame, new: Frame, share: float) -> Frame:
 
 
 def _wipe_in(sampler: SceneSampler, frame: Frame, row: int) -> Frame:
-    """Apply the wipe transition by which this effect replaces, or gives way to, the effect of another sound."""
+    """Apply the transition by which this effect replaces, or gives way to, the effect of another sound."""
     stem, look = sampler.stem, sampler.dynamics.look[row]
+    if stem is not None and sampler.staging_of(row).is_world:
+        # Two worlds are both whole half way, so the footage never shows between them.
+        return faded(frame, min(1, 2 * float(stem.presence[row])))
     if stem is None or fades_by_size(sampler.entry_kinds[row], look):
         return frame
     shares = float(stem.spread[row]), float(stem.displaced[row])

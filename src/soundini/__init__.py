@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     )
     from soundini.scene.masks.parts import masks_of_parts
 
-__version__ = "0.42.0"
+__version__ = "0.43.0"
 
 _LAZY = {
     "EditResult": "soundini.editing.editor",

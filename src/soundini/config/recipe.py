@@ -154,7 +154,7 @@ class EffectConfig(Section):
     chooses."""
     amount: float = Field(default=1.0, ge=0, le=4)
     """Amount of the effect: 0.5 is half the flames or half the sea, and keeps what was sampled. 2 is twice as much for a quiet
-    sound; a loud one has the full effect at 1 already."""
+    sound; a loud one has the full effect at 1 already. Less of a world is calmer."""
     exposures: int = Field(default=1, ge=1, le=8)
     """Moments that are drawn and averaged for each frame, so that fast drops, flakes and flames have motion blur."""
     figures: Literal["parsed", "followed"] = "parsed"

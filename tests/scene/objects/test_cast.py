@@ -132,6 +132,16 @@ def test_a_held_thing_that_swells_or_is_left_behind_is_given_up():
     assert member.objects == [figure, ball]
 
 
+@pytest.mark.parametrize(
+    ("box", "is_shown"),
+    [(np.s_[80:86, 180:230], True), (np.s_[20:34, 280:294], True), (np.s_[10:70, 290:296], False)],
+    ids=["a racket", "a ball that flies off", "a far pole"],
+)
+def test_a_detected_thing_shows_near_its_figure_unless_it_is_a_ball(box, is_shown):
+    member = Member(None, None, [followed(DANCER[1])], 0, detected=[followed(box)])
+    assert (member.logits(0)[box].mean() > 0) == is_shown
+
+
 @pytest.mark.parametrize(("logit", "is_closed"), [(-1, True), (-MAX_LOGIT, False)])
 def test_a_doubtful_hole_closes_and_a_speck_goes(logit, is_closed):
     field = followed(DANCER[1]).logits(0)

@@ -43,6 +43,7 @@ _MAX_LANDSCAPE_SHARE = 0.15
 _MIN_PARSED_SHARE = 0.3
 """Minimum fraction of a living figure that the scene parser must see too. It is not fooled by graffiti."""
 _MIN_MOVING_SHARE = 0.25
+_MIN_MOVING_SHARE_IN_CROWD = 0.5
 _RIM_PIXELS = 4
 _SAME_BOX_IOU = 0.75
 _MIN_MISSING_SHARE = 0.4
@@ -165,7 +166,7 @@ class _Check:
         mask = self._missing_mask(found)
         if mask is None or (found.is_living and not self._is_parsed(mask)):
             return None
-        moves = self._moves(mask)
+        moves = self._moves(mask, _MIN_MOVING_SHARE_IN_CROWD if is_crowd else _MIN_MOVING_SHARE)
         if must_move and not moves:
             return None
         is_real = moves or not found.is_living or self._stands(box) or self._holder_of(mask)
@@ -185,13 +186,10 @@ class _Check:
             return None
         if not (holder := self._holder_of(mask)):
             return None
-        body = box_of(figure := self._mask_of(holder.objects[0].logits))
+        body = box_of(self._mask_of(holder.objects[0].logits))
         is_in_front = crop(mask, body).sum() > mask.sum() / 2
         is_under = body.x < box.x + box.width / 2 < body.right and box.bottom >= body.bottom
-        # A still thing seems to move where the figure is about to cover it.
-        is_held = self._moves(mask & ~dilate(figure, _RIM_PIXELS)) or (
-            not is_crowd and (is_in_front or is_under)
-        )
+        is_held = self._moves(mask) or (not is_crowd and (is_in_front or is_under))
         return Missing(self._prompts(found, mask), found, holder) if is_held else None
 
     def _prompts(self, found: Detection, mask: np.ndarray) -> list[Prompt]:
@@ -202,10 +200,12 @@ class _Check:
             self._masks[logits] = shrink(logits(self._frame), self._shape[::-1]) > 0
         return self._masks[logits]
 
+    def _cast_masks(self) -> list[np.ndarray]:
+        return [self._mask_of(x.logits) for member in self._members for x in member.all_objects]
+
     def _missing_mask(self, found: Detection) -> np.ndarray | None:
         """Segment a detection, and return None if the cast has it already."""
-        masks = [self._mask_of(x.logits) for member in self._members for x in member.all_objects]
-        box = found.prompt.box(self._shape)
+        masks, box = self._cast_masks(), found.prompt.box(self._shape)
         if any(x.any() and box_overlap(box, box_of(x)) > _SAME_BOX_IOU for x in masks):
             return None
         mask = shrink(self._frames.segment([found.prompt]), self._shape[::-1]) > 0
@@ -230,8 +230,10 @@ class _Check:
         speeds, is_displaced = own_motion(here, there, is_background)
         return (speeds > MOVING_SPEED) & is_displaced
 
-    def _moves(self, mask: np.ndarray) -> bool:
-        return bool(self._is_moving[mask].sum() > _MIN_MOVING_SHARE * mask.sum())
+    def _moves(self, mask: np.ndarray, min_share: float = _MIN_MOVING_SHARE) -> bool:
+        """Return whether an object moves, apart from the rim beside the cast. A still one seems to move as it is covered."""
+        mask = mask & ~dilate(np.any([mask & False, *self._cast_masks()], 0), _RIM_PIXELS)
+        return bool(self._is_moving[mask].sum() > min_share * mask.sum())
 
     @cached_property
     def _parts(self) -> np.ndarray:

@@ -25,6 +25,10 @@ _MAX_HELD_GROWTH = 3.0
 """Maximum growth of a held thing's area, relative to the growth of its figure."""
 _MAX_HELD_DISTANCE = 0.7
 """Maximum distance of a held thing from its figure, relative to the square root of the figure's area."""
+_MAX_ASTRAY_AREA = 0.5
+"""A detected object that is larger than this, relative to its figure, may be the figure itself."""
+_MIN_BALL_SHARE = 0.5
+"""Minimum fraction of its enclosing circle that a ball fills."""
 _CRACK_HALF_WIDTH = 0.05
 """Maximum half-width of a crack through one figure that is filled, relative to the square root of the figure's area."""
 _MIN_SEVERED_SHARE = 0.04
@@ -88,7 +92,9 @@ class Member:
         self.objects[1:] = compress(self.objects[1:], map(is_held, things, firsts, strict=True))
 
     def logits(self, frame: int) -> np.ndarray:
-        found = [_without_scraps(each.logits(frame)) for each in self.all_objects]
+        found = [_without_scraps(each.logits(frame)) for each in self.objects]
+        detected = (_without_scraps(each.logits(frame)) for each in self.detected)
+        found += [each for each in detected if not _is_astray(each > 0, found[0] > 0)]
         found += [_convex(self.table.logits(frame))] if self.table else []
         largest = max(each.size for each in found)  # missing objects have tiny logit maps
         united = reduce(cv2.max, (each for each in found if each.size == largest))
@@ -104,6 +110,16 @@ class Member:
     @cached_property
     def jumps(self) -> JumpHeights:
         return JumpHeights(self.footage, self.shot, self.logits)
+
+
+def _is_astray(thing: np.ndarray, figure: np.ndarray) -> bool:
+    """Return whether the mask of a small thing has left its figure for the background. A ball may fly off."""
+    if not thing.any() or thing.sum() > _MAX_ASTRAY_AREA * figure.sum():
+        return False
+    away = cv2.distanceTransform((~figure).view(np.uint8), cv2.DIST_L2, 3)[thing].min()
+    _, radius = cv2.minEnclosingCircle(cv2.findNonZero(thing.view(np.uint8)))
+    is_round = thing.sum() > _MIN_BALL_SHARE * np.pi * radius**2
+    return bool(away > _MAX_HELD_DISTANCE * np.sqrt(figure.sum()) and not is_round)
 
 
 def _convex(logits: np.ndarray) -> np.ndarray:

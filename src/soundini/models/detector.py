@@ -25,7 +25,7 @@ _CLASSES = 91
 def empty_model() -> DetrForObjectDetection:
     """Build the model with ResNet-50, which is the library's default."""
     with torch.random.fork_rng(devices=[]):
-        return DetrForObjectDetection(DetrConfig(num_labels=_CLASSES))
+        return DetrForObjectDetection(DetrConfig(id2label={n: str(n) for n in range(_CLASSES)}))
 
 
 class Detector:
@@ -34,7 +34,7 @@ class Detector:
         with transformers_version_errors(RuntimeError), no_init_weights():
             model = empty_model()
             model.load_state_dict(tensors, assign=True)
-        self._model = model.eval().to(self._device, memory_format=torch.channels_last)
+        self._model = model.eval().to(self._device, memory_format=torch.channels_last)  # pyright: ignore[reportArgumentType]
 
     def __call__(self, image: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
         """Find a hundred boxes in a ``uint8`` image of any size, most of which hold nothing.

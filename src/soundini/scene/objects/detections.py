@@ -100,18 +100,19 @@ def detections_of(
         yield (
             frame,
             [
-                Detection(kind, score, Prompt(frame, *box).out_of(shot.edges))
-                for kind, score, box in saved[1]
+                Detection(kind, score, Prompt(frame, x, y, width, height).out_of(shot.edges))
+                for kind, score, (x, y, width, height) in saved[1]
             ],
         )
 
 
 def _likely(probabilities: np.ndarray, boxes: np.ndarray) -> list[tuple[Kind, float, list[float]]]:
-    scores = {kind: probabilities[:, classes].sum(1).tolist() for kind, classes in _CLASSES.items()}
     return [
         (kind, score, box)
-        for kind, each in scores.items()
-        for score, box in zip(each, boxes.tolist(), strict=True)
+        for kind, classes in _CLASSES.items()
+        for score, box in zip(
+            probabilities[:, classes].sum(1).tolist(), boxes.tolist(), strict=True
+        )
         if score > _MIN_SCORE
     ]
 

@@ -135,7 +135,7 @@ class _Casting:
                 yield from self._joining(Missing(prompts), detections)
 
     def _joining(self, missing: Missing, detections: Detections) -> Iterator[int]:
-        """Follow an object, and give it to its holder, or to the member that it once was, or make it a member."""
+        """Follow an object, and give it to its holder or make it a member. So does a member return that was lost."""
         prompts, holder, is_lead = missing.prompts, missing.holder, not self.members
         followed = self.frames.follow(prompts, is_quick=not is_lead, ends_when_lost=not is_lead)
         for frame in range(len(self.frames)):
@@ -143,7 +143,7 @@ class _Casting:
             yield frame
         if missing.found and not is_confirmed(followed, missing.found, detections):
             return
-        if holder := holder or next((x for x in self.members if x.is_same(followed)), None):
+        if holder:
             holder.detected.append(followed)
         else:
             self.members.append(Member(self._footage, self._shot, [followed], prompts[0].frame))

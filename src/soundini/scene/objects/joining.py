@@ -12,12 +12,13 @@ import cv2
 import numpy as np
 
 from soundini.base.boxes import Box, bounds
+from soundini.base.pixels import blur
 from soundini.base.resize import fit_within, shrink
 from soundini.scene.ground import GROUND
 from soundini.scene.objects.cast import MOVING_SPEED, WORK_SIDE, dilate, own_motion
 from soundini.scene.objects.detections import Detection, Detections, box_overlap
 from soundini.scene.objects.followed import subjects_of
-from soundini.scene.objects.logits import crop
+from soundini.scene.objects.logits import crop, mask_of
 from soundini.scene.objects.members import Member
 from soundini.scene.objects.pending import PendingObject
 from soundini.scene.objects.prompts import MAX_OBJECT_AREA, Prompt, box_of, prompts_of, share_of
@@ -76,7 +77,7 @@ def find_missing(
 ) -> Iterator[Missing]:
     """Yield what a cast lacks, each where it is seen best. The caller adds it to ``members`` before it asks for the next."""
     people = [sum(x.kind == "person" for x in found) for found in detections.values()]
-    is_crowd = bool(people) and np.median(people) > _CROWD_PEOPLE
+    is_crowd = bool(people and np.median(people) > _CROWD_PEOPLE)
     checks = {frame: _Check(frames, frame, found, members) for frame, found in detections.items()}
 
     def rank(found: Detection) -> tuple[bool, bool, float]:
@@ -148,8 +149,7 @@ class _Check:
         """Judge a figure, or a thing in a shot that is about things."""
         if not self._members:
             mask = self._missing_mask(found) if found.area > _MIN_LONE_AREA else None
-            is_real = mask is not None and (not found.is_living or self._is_parsed(mask))
-            return Missing(self._prompts(found, mask), found) if is_real else None
+            return None if mask is None else Missing(self._prompts(found, mask), found)
         box, lead = (
             found.prompt.box(self._shape),
             self._members[0].box_near(self._frame, self._shape),
@@ -163,8 +163,7 @@ class _Check:
         must_move = is_crowd or found.kind == "vehicle"
         if not is_near or (must_move and crop(self._is_moving, box).mean() < _MIN_MOVING_SHARE / 2):
             return None
-        mask = self._missing_mask(found)
-        if mask is None or (found.is_living and not self._is_parsed(mask)):
+        if (mask := self._missing_mask(found)) is None:
             return None
         moves = self._moves(mask, _MIN_MOVING_SHARE_IN_CROWD if is_crowd else _MIN_MOVING_SHARE)
         if must_move and not moves:
@@ -197,20 +196,21 @@ class _Check:
 
     def _mask_of(self, logits: Callable[[int], np.ndarray]) -> np.ndarray:
         if logits not in self._masks:
-            self._masks[logits] = shrink(logits(self._frame), self._shape[::-1]) > 0
+            self._masks[logits] = mask_of(logits(self._frame), self._shape)
         return self._masks[logits]
 
     def _cast_masks(self) -> list[np.ndarray]:
         return [self._mask_of(x.logits) for member in self._members for x in member.all_objects]
 
     def _missing_mask(self, found: Detection) -> np.ndarray | None:
-        """Segment a detection, and return None if the cast has it already."""
+        """Segment a detection, and return None if the cast has it already, or if the parser sees no figure there."""
         masks, box = self._cast_masks(), found.prompt.box(self._shape)
         if any(x.any() and box_overlap(box, box_of(x)) > _SAME_BOX_IOU for x in masks):
             return None
-        mask = shrink(self._frames.segment([found.prompt]), self._shape[::-1]) > 0
+        mask = mask_of(self._frames.segment([found.prompt]), self._shape)
         taken = dilate(np.any([mask & False, *masks], 0), 1)
-        return mask if (mask & ~taken).sum() > _MIN_MISSING_SHARE * mask.sum() else None
+        is_missing = (mask & ~taken).sum() > _MIN_MISSING_SHARE * mask.sum()
+        return mask if is_missing and (not found.is_living or self._is_parsed(mask)) else None
 
     def _holder_of(self, mask: np.ndarray) -> Member | None:
         for member in self._members:
@@ -253,9 +253,7 @@ class _Check:
         grey = cv2.cvtColor(self._frames.pair(self._frame)[0], cv2.COLOR_RGB2GRAY).astype(
             np.float32
         )
-        fine, soft = (
-            np.abs(cv2.Laplacian(cv2.GaussianBlur(grey, None, x), -1)) for x in (0.7, 2.5)
-        )
+        fine, soft = (np.abs(cv2.Laplacian(blur(grey, x), -1)) for x in (0.7, 2.5))
         weights = shrink(dilate(mask, 1).astype(np.float32), grey.shape[::-1])
         return float((weights * fine).sum() / ((weights * soft).sum() + 1e-6))
 

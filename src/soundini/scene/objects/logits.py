@@ -83,6 +83,11 @@ def stretch(logits: np.ndarray, shape: tuple[int, ...]) -> np.ndarray:
     return paste_window(logits, full_box(shape), shape)
 
 
+def mask_of(logits: np.ndarray, shape: tuple[int, ...]) -> np.ndarray:
+    """Return where the logits of a frame are positive, at another size."""
+    return shrink(logits, (shape[1], shape[0])) > 0
+
+
 def connected(mask: np.ndarray, pixel: Box) -> np.ndarray:
     """Return the connected area of a mask that holds a pixel; empty if the pixel is outside."""
     _, areas = cv2.connectedComponents(mask.astype(np.uint8), connectivity=4)

@@ -9,16 +9,14 @@ import numpy as np
 
 from soundini.base.boxes import Box, bounds
 from soundini.base.pixels import blur
-from soundini.base.resize import shrink
 from soundini.scene.figures import pieces
 from soundini.scene.footage import Footage
 from soundini.scene.objects.jumps import JumpHeights
-from soundini.scene.objects.logits import MAX_LOGIT, SAME_OBJECT_IOU, overlap
+from soundini.scene.objects.logits import MAX_LOGIT, mask_of
 from soundini.scene.objects.pending import PendingObject
 from soundini.scene.objects.prompts import box_of
 from soundini.scene.shot import ShotFootage
 
-_COMPARED_INTERVAL = 3
 _MIN_HOLE_LOGIT = -2.0
 """A hole whose mean logit is above this is filled."""
 _MAX_HELD_GROWTH = 3.0
@@ -26,7 +24,7 @@ _MAX_HELD_GROWTH = 3.0
 _MAX_HELD_DISTANCE = 0.7
 """Maximum distance of a held thing from its figure, relative to the square root of the figure's area."""
 _MAX_ASTRAY_AREA = 0.5
-"""A detected object that is larger than this, relative to its figure, may be the figure itself."""
+"""A detected thing that is larger than this, relative to its figure, stays where it is left, as a bicycle does."""
 _MIN_BALL_SHARE = 0.5
 """Minimum fraction of its enclosing circle that a ball fills."""
 _CRACK_HALF_WIDTH = 0.05
@@ -44,7 +42,7 @@ class Member:
     Args:
         objects: the tracked objects, with the figure first.
         prompted: the frame in which they were chosen.
-        detected: the things that a detector has seen it hold or ride, and the figure itself where it was sought again.
+        detected: the things that a detector has seen it hold or ride.
     """
 
     footage: Footage
@@ -61,18 +59,10 @@ class Member:
     def box_near(self, frame: int, shape: tuple[int, int]) -> Box:
         """Return the member's box in an image of some shape, or else the box that it had where it was chosen."""
         for each in (frame, self.prompted):
-            masks = [shrink(x.logits(each), shape[::-1]) > 0 for x in self.all_objects]
+            masks = [mask_of(x.logits(each), shape) for x in self.all_objects]
             if (mask := np.any(masks, 0)).any():
                 break
         return box_of(mask)
-
-    def is_same(self, other: PendingObject) -> bool:
-        """Return whether another object is the member's figure in some frames, as when that was lost and is found again."""
-        for frame in range(0, other.frames, _COMPARED_INTERVAL):
-            own, its = self.objects[0].logits(frame), other.logits(frame)
-            if min(own.max(), its.max()) > 0 and overlap(own, its) > SAME_OBJECT_IOU:
-                return True
-        return False
 
     def follow_to(self, frame: int) -> None:
         """Track the member up to a frame. Drop any held thing that swells or falls behind, since it was a gap or background."""

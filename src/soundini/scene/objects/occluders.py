@@ -11,10 +11,10 @@ import cv2
 import numpy as np
 
 from soundini.base.boxes import Box, bounds
-from soundini.base.resize import shrink
+from soundini.base.resize import fit_within
 from soundini.scene.figures import distance_to_edge, pieces
-from soundini.scene.objects.cast import dilate
-from soundini.scene.objects.logits import stretch
+from soundini.scene.objects.cast import WORK_SIDE, dilate
+from soundini.scene.objects.logits import mask_of, stretch
 from soundini.scene.objects.members import Member
 from soundini.scene.objects.prompts import SCENERY, Prompt, box_of, prompts_of, share_of
 from soundini.scene.objects.shot_frames import ShotFrames
@@ -52,19 +52,22 @@ def find_occluders(
     frames: ShotFrames, member: Member, cast: Sequence[Member]
 ) -> Iterator[list[Prompt]]:
     """Yield the prompts for each thing that hides a member. The caller adds it to ``cast`` before it asks for the next."""
-    size, clues, tried = frames.work_shape[::-1], [], []
+    shape, clues, tried = frames.work_shape, [], []
     for frame, image in enumerate(frames.images()):
-        figure = shrink(member.objects[0].logits(frame), size) > 0
+        figure = mask_of(member.objects[0].logits(frame), shape)
         if box := bounds(figure):
             ground = box.bottom + round(member.jumps.at(frame) * len(figure))
-            found = _gap(frame, figure, box), _edge(frame, shrink(image, size), figure, box, ground)
+            found = (
+                _gap(frame, figure, box),
+                _edge(frame, fit_within(image, WORK_SIDE), figure, box, ground),
+            )
             clues += filter(None, found)
     for clue in sorted(clues, key=lambda each: -each.strength):
         frame = clue.points[0].frame
         if len(tried) == _MAX_TRIES or any(abs(frame - n) < 2 for n in tried):
             continue
         objects = (x for each in cast for x in each.all_objects)
-        taken = np.any([shrink(x.logits(frame), size) > 0 for x in objects], 0)
+        taken = np.any([mask_of(x.logits(frame), shape) for x in objects], 0)
         explained = dilate(taken & ~clue.figure, 3)
         if not any(explained[(at := x.box(taken.shape)).y, at.x] for x in clue.points):
             tried.append(frame)

@@ -45,7 +45,8 @@ class ShotFrames:
         return seeker.pick(self.pair(prompts[0].frame)[0], prompts).logits
 
     def follow(self, prompts: Sequence[Prompt], **how: bool) -> PendingObject:
-        return follow_later(self._reader, self.shot, prompts, self.network, **how)
+        """Prepare to follow an object. For ``how``, see :func:`follow_later`."""
+        return follow_later(self._reader, self.shot, prompts, self.network, None, **how)
 
     def _read_pair(self, frame: int) -> list[np.ndarray]:
         """Decode a frame, and a nearby one against which its motion is measured."""

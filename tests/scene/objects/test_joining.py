@@ -46,7 +46,10 @@ class Film:
     work_shape = SIZE
 
     def __init__(self, *things, sky=0.0):
-        self.things, self.shot = things, SimpleNamespace(sample_images=lambda _: {})
+        self.things, self.shot = (
+            things,
+            SimpleNamespace(sample_images=lambda _: {}, moved=np.zeros((FRAMES, 2))),
+        )
         self.mattes = self
         self.network = SimpleNamespace(sam=self)
         self.framing = SimpleNamespace(share=lambda *_: sky)
@@ -185,6 +188,13 @@ def test_a_lead_that_is_lost_in_a_crowd_is_found_again():
     film = Film(DANCER, *CROWD)
     lead = film.member(DANCER, range(5))
     assert checked(film, lead) == [(DANCER, "joins")]
+
+
+@pytest.mark.parametrize(("speed", "role"), [(2, "left out"), (6, "joins")])
+def test_only_who_walks_joins_from_a_crowd(speed, role):
+    person = Thing("person", 10, 40, 50, 128, speed=speed)
+    film = Film(replace(DANCER, left=150), person, *CROWD)
+    assert checked(film, film.member(film.things[0])) == [(person, role)]
 
 
 def test_a_newcomer_is_marked_where_the_frame_shows_all_of_them():

@@ -129,7 +129,8 @@ class _Casting:
             if missing.joins and (joined := joined + 1) <= _MAX_JOINED:
                 yield from self._joining(missing, detections)
             elif not missing.holder:
-                self.left_out.append(missing.prompts[1])
+                at = missing.prompts[0]
+                self.left_out.append(Prompt(at.frame, at.x + at.width / 2, at.y + at.height / 2))
         for member in self.members[:_OCCLUDED_MEMBERS]:
             for prompts in find_occluders(frames, member, self.members):
                 yield from self._joining(Missing(prompts), detections)

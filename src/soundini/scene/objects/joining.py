@@ -14,6 +14,7 @@ import numpy as np
 from soundini.base.boxes import Box, bounds
 from soundini.base.pixels import blur
 from soundini.base.resize import fit_within, shrink
+from soundini.scene.figures import distance_to_edge
 from soundini.scene.ground import GROUND
 from soundini.scene.objects.cast import MOVING_SPEED, WORK_SIDE, dilate, own_motion
 from soundini.scene.objects.detections import Detection, Detections, box_overlap
@@ -21,7 +22,7 @@ from soundini.scene.objects.followed import subjects_of
 from soundini.scene.objects.logits import crop, mask_of
 from soundini.scene.objects.members import Member
 from soundini.scene.objects.pending import PendingObject
-from soundini.scene.objects.prompts import MAX_OBJECT_AREA, Prompt, box_of, prompts_of, share_of
+from soundini.scene.objects.prompts import MAX_OBJECT_AREA, Prompt, box_of, share_of
 from soundini.scene.objects.shot_frames import ShotFrames
 from soundini.scene.parts import FOREGROUND
 
@@ -44,12 +45,11 @@ _MAX_LANDSCAPE_SHARE = 0.15
 _MIN_PARSED_SHARE = 0.3
 """Minimum fraction of a living figure that the scene parser must see too. It is not fooled by graffiti."""
 _MIN_MOVING_SHARE = 0.25
-_MIN_MOVING_SHARE_IN_CROWD = 0.5
 _RIM_PIXELS = 4
 _SAME_BOX_IOU = 0.75
 _MIN_MISSING_SHARE = 0.4
 """An object is missing if this fraction of it lies outside the cast."""
-_MATCHING_IOU = 0.4
+_MATCHING_IOU = 0.45
 """Minimum IoU of the box of a followed object and that of its detection."""
 _MAX_AREA_RATIO = 4
 _TOUCH_DISTANCE = 0.04
@@ -78,7 +78,7 @@ def find_missing(
     """Yield what a cast lacks, each where it is seen best. The caller adds it to ``members`` before it asks for the next."""
     people = [sum(x.kind == "person" for x in found) for found in detections.values()]
     is_crowd = bool(people and np.median(people) > _CROWD_PEOPLE)
-    checks = {frame: _Check(frames, frame, found, members) for frame, found in detections.items()}
+    checks = {n: _Check(frames, n, detections, members, is_crowd) for n in detections}
 
     def rank(found: Detection) -> tuple[bool, bool, float]:
         return found.is_living, found.is_whole, found.score**8 * found.area**0.5
@@ -88,11 +88,8 @@ def find_missing(
             x.shows_living(members[0]) for x in checks.values()
         )
         check = checks[found.prompt.frame]
-        if found.is_portable and not is_about_things:
-            missing = check.held(found, is_crowd=is_crowd)
-        else:
-            missing = check.figure(found, is_crowd=is_crowd)
-        if missing:
+        judge = check.held if found.is_portable and not is_about_things else check.figure
+        if missing := judge(found):
             yield missing
     if not members:
         yield from _close_up(frames)
@@ -133,9 +130,15 @@ class _Check:
     """One checked frame. The slow measurements are made only for a detection that the cast does not explain."""
 
     def __init__(
-        self, frames: ShotFrames, frame: int, found: Sequence[Detection], members: Sequence[Member]
+        self,
+        frames: ShotFrames,
+        frame: int,
+        detections: Detections,
+        members: Sequence[Member],
+        is_crowd: bool,
     ) -> None:
-        self._frames, self._frame, self._found, self._members = frames, frame, found, members
+        self._frames, self._frame, self._members, self._is_crowd = frames, frame, members, is_crowd
+        self._detections, self._found = detections, detections[frame]
         self._shape = frames.work_shape
         self._masks: dict[object, np.ndarray] = {}
 
@@ -145,38 +148,37 @@ class _Check:
         living = (x.prompt.box(self._shape) for x in self._found if x.is_living)
         return bool(box) and any(box_overlap(box, each) > _MATCHING_IOU for each in living)
 
-    def figure(self, found: Detection, *, is_crowd: bool) -> Missing | None:
+    def figure(self, found: Detection) -> Missing | None:
         """Judge a figure, or a thing in a shot that is about things."""
         if not self._members:
             mask = self._missing_mask(found) if found.area > _MIN_LONE_AREA else None
-            return None if mask is None else Missing(self._prompts(found, mask), found)
+            return None if mask is None else Missing([found.prompt], found)
         box, lead = (
             found.prompt.box(self._shape),
             self._members[0].box_near(self._frame, self._shape),
         )
         size = (box.width * box.height / (lead.width * lead.height)) ** 0.5
         distance = max(0, lead.bottom - box.bottom) / max(lead.width, lead.height)
-        if is_crowd:
+        if self._is_crowd:
             is_near = size > _PEER_SIZE and distance < _MAX_DISTANCE_IN_CROWD
         else:
             is_near = size > min(_PEER_SIZE, _MIN_SIZE + _SIZE_PER_DISTANCE * distance)
-        must_move = is_crowd or found.kind == "vehicle"
+        must_move = self._is_crowd or found.kind == "vehicle"
         if not is_near or (must_move and crop(self._is_moving, box).mean() < _MIN_MOVING_SHARE / 2):
             return None
         if (mask := self._missing_mask(found)) is None:
             return None
-        moves = self._moves(mask, _MIN_MOVING_SHARE_IN_CROWD if is_crowd else _MIN_MOVING_SHARE)
+        moves = self._moves(mask)
         if must_move and not moves:
             return None
         is_real = moves or not found.is_living or self._stands(box) or self._holder_of(mask)
-        joins = bool(is_real) and self._sharpness(mask) > _MIN_SHARPNESS * self._lead_sharpness()
-        return (
-            Missing(self._prompts(found, mask), found, joins=joins)
-            if joins or size > _PEER_SIZE
-            else None
-        )
+        is_real = is_real and not (self._is_crowd and self._is_spectator(box))
+        if is_real and self._sharpness(mask) > _MIN_SHARPNESS * self._lead_sharpness():
+            return Missing([found.prompt], found)
+        point = Prompt.at_peak(self._frame, distance_to_edge(mask))
+        return Missing([point], joins=False) if size > _PEER_SIZE else None
 
-    def held(self, found: Detection, *, is_crowd: bool) -> Missing | None:
+    def held(self, found: Detection) -> Missing | None:
         """Judge a portable thing. One that does not move must lie in front of its holder, or under their feet."""
         box = found.prompt.box(self._shape)
         area = np.zeros(self._shape, bool)
@@ -188,11 +190,8 @@ class _Check:
         body = box_of(self._mask_of(holder.objects[0].logits))
         is_in_front = crop(mask, body).sum() > mask.sum() / 2
         is_under = body.x < box.x + box.width / 2 < body.right and box.bottom >= body.bottom
-        is_held = self._moves(mask) or (not is_crowd and (is_in_front or is_under))
-        return Missing(self._prompts(found, mask), found, holder) if is_held else None
-
-    def _prompts(self, found: Detection, mask: np.ndarray) -> list[Prompt]:
-        return [found.prompt, prompts_of(mask, self._frame)[1]]
+        is_held = self._moves(mask) or (not self._is_crowd and (is_in_front or is_under))
+        return Missing([found.prompt], found, holder) if is_held else None
 
     def _mask_of(self, logits: Callable[[int], np.ndarray]) -> np.ndarray:
         if logits not in self._masks:
@@ -203,14 +202,16 @@ class _Check:
         return [self._mask_of(x.logits) for member in self._members for x in member.all_objects]
 
     def _missing_mask(self, found: Detection) -> np.ndarray | None:
-        """Segment a detection, and return None if the cast has it already, or if the parser sees no figure there."""
+        """Segment a detection, and return None if the cast has it already, or if SAM or the parser disagrees."""
         masks, box = self._cast_masks(), found.prompt.box(self._shape)
         if any(x.any() and box_overlap(box, box_of(x)) > _SAME_BOX_IOU for x in masks):
             return None
         mask = mask_of(self._frames.segment([found.prompt]), self._shape)
         taken = dilate(np.any([mask & False, *masks], 0), 1)
         is_missing = (mask & ~taken).sum() > _MIN_MISSING_SHARE * mask.sum()
-        return mask if is_missing and (not found.is_living or self._is_parsed(mask)) else None
+        if not is_missing or box_overlap(box, box_of(mask)) < _MATCHING_IOU:
+            return None
+        return mask if not found.is_living or self._is_parsed(mask) else None
 
     def _holder_of(self, mask: np.ndarray) -> Member | None:
         for member in self._members:
@@ -222,18 +223,18 @@ class _Check:
 
     @cached_property
     def _is_moving(self) -> np.ndarray:
-        """Where the image moves against its background."""
+        """Where the image moves against its background, to which a crowd belongs."""
         is_background = np.ones(self._shape, bool)
-        for each in self._found:
+        for each in () if self._is_crowd else self._found:
             crop(is_background, each.prompt.box(self._shape))[:] = False
         here, there = (fit_within(each, WORK_SIDE) for each in self._frames.pair(self._frame))
         speeds, is_displaced = own_motion(here, there, is_background)
         return (speeds > MOVING_SPEED) & is_displaced
 
-    def _moves(self, mask: np.ndarray, min_share: float = _MIN_MOVING_SHARE) -> bool:
+    def _moves(self, mask: np.ndarray) -> bool:
         """Return whether an object moves, apart from the rim beside the cast. A still one seems to move as it is covered."""
         mask = mask & ~dilate(np.any([mask & False, *self._cast_masks()], 0), _RIM_PIXELS)
-        return bool(self._is_moving[mask].sum() > min_share * mask.sum())
+        return bool(self._is_moving[mask].sum() > _MIN_MOVING_SHARE * mask.sum())
 
     @cached_property
     def _parts(self) -> np.ndarray:
@@ -241,6 +242,17 @@ class _Check:
 
     def _is_parsed(self, mask: np.ndarray) -> bool:
         return bool(share_of(FOREGROUND, self._parts, self._shape)[mask].mean() > _MIN_PARSED_SHARE)
+
+    def _is_spectator(self, box: Box) -> bool:
+        """Return whether somebody stays in one place until the next check. While the lead is lost, it may be the lead."""
+        nearest = sorted(self._detections, key=lambda frame: abs(frame - self._frame))[1:2]
+        if not (nearest and self._mask_of(self._members[0].objects[0].logits).any()):
+            return False
+        moved = self._frames.shot.moved
+        right, down = (self._shape[0] * (moved[nearest[0]] - moved[self._frame])).round().tolist()
+        box = replace(box, x=box.x + int(right), y=box.y + int(down))
+        others = (each.prompt.box(self._shape) for each in self._detections[nearest[0]])
+        return any(box_overlap(box, each) > _MATCHING_IOU for each in others)
 
     def _stands(self, box: Box) -> bool:
         """Return whether a figure ends on the ground or at the frame's bottom, unlike one on a poster."""

@@ -1,4 +1,4 @@
-"""A dissolve or a wipe divides two shots, and their edits dissolve with them."""
+"""A dissolve or a wipe divides two shots, and their edits are mixed in the same way."""
 
 import cv2
 import numpy as np
@@ -7,6 +7,7 @@ import pytest
 import media_factory as make
 from cue_factory import path_of
 from soundini import SoundEditor
+from soundini.media.layer import layer
 from soundini.scene.footage import FrameInfo, _clear_frames
 
 SIZE = 108, 192
@@ -28,14 +29,23 @@ def ramp(count):
     return np.clip((np.arange(count + 20) - 9) / (count + 1), 0, 1)
 
 
+def later_weights(shots):
+    """Return how much each pixel of each frame shows of the second shot."""
+    first, second = (
+        [edge.weights(SIZE) if (edge := shot.edge(n)) else np.ones(SIZE) for n in range(len(shot))]
+        for shot in shots
+    )
+    return np.concatenate([1 - np.array(first), second])
+
+
 @pytest.mark.parametrize(("count", "speed"), [(3, 0), (6, 1), (12, 0), (30, 0)])
 def test_the_next_shot_begins_in_the_middle(count, speed):
     shares, first, second = ramp(count), scene(1), scene(2)
     mixed = ((1 - x) * np.roll(first, speed * n, 1) + x * second for n, x in enumerate(shares))
     shots = path_of(film(mixed)).shots
     assert [shot.first for shot in shots] == [0, 10 + count // 2]
-    assert np.concatenate([shot.dissolved for shot in shots]) == pytest.approx(shares % 1)
-    assert not any(shot.dissolved[frame] for shot in shots for frame in shot.copies)
+    assert np.allclose(later_weights(shots), shares[:, None, None], atol=1e-6)
+    assert not any(shot.edge(frame) for shot in shots for frame in shot.copies)
 
 
 @pytest.mark.parametrize(
@@ -69,7 +79,8 @@ def wiped(first, second, order, share, softness=0.01):
         pytest.param(X - 0.6 * Y, 12, 0.1, 1, id="slanted"),
         pytest.param(abs(X), 12, 0.01, 0, id="barn doors"),
         pytest.param(-np.hypot(16 * X, 9 * Y), 12, 0.1, 0, id="closing iris"),
-        pytest.param(np.arctan2(X, Y), 12, 0.01, 0, id="clock"),
+        pytest.param(np.maximum(X, -Y), 12, 0.01, 0, id="from a corner"),
+        pytest.param(np.arctan2(16 * X, 9 * Y), 12, 0.01, 0, id="clock"),
     ],
 )
 def test_the_next_shot_begins_in_the_middle_of_a_wipe(order, count, softness, speed):
@@ -80,7 +91,8 @@ def test_the_next_shot_begins_in_the_middle_of_a_wipe(order, count, softness, sp
     )
     shots = path_of(film(frames)).shots
     assert [shot.first for shot in shots] == pytest.approx([0, 10 + count // 2], abs=1)
-    assert np.concatenate([shot.dissolved for shot in shots])[abs(shares - 0.5) < 0.25].all()
+    weights = np.array([wiped(0, 1, order, x, softness)[..., 0] for x in shares])
+    assert abs(later_weights(shots) - weights).mean((1, 2)).max() < 0.03
     assert all(abs(shares[shot.first + n] - 0.5) > 0.4 for shot in shots for n in shot.copies)
 
 
@@ -125,15 +137,45 @@ def test_a_cut_is_no_wipe():
     assert not any(shot.dissolved.any() for shot in shots)
 
 
-def test_figures_are_looked_for_in_the_nearest_frames_that_are_not_mixed():
-    frames = film((1 - x) * scene(1) + x * scene(2) for x in ramp(6))
+def looked_at(frames):
     frame_infos = [
-        FrameInfo(shot.first + frame, index, is_hidden=is_hidden)
+        FrameInfo(shot.first + frame, index, is_hidden=is_hidden, edge=shot.edge(frame))
         for index, shot in enumerate(path_of(frames).shots)
         for frame, is_hidden in enumerate(shot.is_hidden)
     ]
-    looked_at = list(_clear_frames(zip(frame_infos, frames, strict=True)))
-    assert np.array_equal(looked_at, [frames[0]] * 13 + [frames[-1]] * 13)
+    return np.array(list(_clear_frames(zip(frame_infos, frames, strict=True))))
+
+
+def test_figures_are_looked_for_in_the_nearest_frames_that_are_not_mixed():
+    frames = film((1 - x) * scene(1) + x * scene(2) for x in ramp(6))
+    assert np.array_equal(looked_at(frames), [frames[0]] * 13 + [frames[-1]] * 13)
+
+
+def test_figures_move_on_their_side_of_a_wipe():
+    first, second = ([np.roll(scene(seed), n, 0) for n in range(32)] for seed in (1, 2))
+    frames = np.array(film(map(wiped, first, second, [X] * 32, ramp(12), strict=True)))
+    scenes = looked_at(frames)
+    assert np.array_equal(scenes[:15, :, -80:], frames[:15, :, -80:])
+    assert np.array_equal(scenes[17:, :, :80], frames[17:, :, :80])
+    assert np.array_equal(scenes[14, :, :8], frames[9, :, :8])
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("look", [{"effect": "night"}, {"text": "marble"}], ids=str)
+def test_each_side_of_a_wipe_has_all_of_its_own_edit_and_none_of_the_other(look):
+    shares, order = ramp(12), X - 0.3 * Y
+    frames = np.stack(film(wiped(scene(1), scene(2), order, x) for x in shares))
+    masks = np.zeros(frames.shape[:3], np.float32)
+    masks[shares < 0.5, :40] = masks[shares >= 0.5, -40:] = 1
+    edited = SoundEditor.from_pretrained()(frames, mask=masks, **look).frames
+    alpha = layer(frames, edited)[..., 3]
+    for n in range(11, 21):
+        is_later = wiped(0, 1, order, shares[n] - 0.03)[..., 0] == 1
+        is_earlier = wiped(0, 1, order, shares[n] + 0.03)[..., 0] == 0
+        for side, own, clear in ((is_earlier, Y < -0.5, 9), (is_later, Y > 0.5, 22)):
+            if (side & own).sum() > 100:
+                assert alpha[n][side & own].mean() > 0.8 * alpha[clear][side & own].mean() > 20
+            assert alpha[n][side & own[::-1]].max(initial=0) < 8
 
 
 @pytest.mark.long

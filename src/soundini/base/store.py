@@ -43,7 +43,7 @@ _VIDEO_DIGITS = 12
 _OBJECT_PROGRESS_FILES = r"done|(for|back)wards(-\d{6})?\.npz"
 _OWN_FILES = rf"[0-9a-f]{{24}}\.safetensors|\d{{6}}\.(png|jump)|{_OBJECT_PROGRESS_FILES}"
 """The names of the files in an entry. Other files in the store are neither counted nor deleted."""
-_ANALYSIS_VERSION = 10
+_ANALYSIS_VERSION = 11
 """Part of the cache key of clip entries. Increment it when a code change alters the detected shots, motion or mattes."""
 
 

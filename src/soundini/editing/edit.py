@@ -33,7 +33,7 @@ from soundini.media.video import VideoFrame
 from soundini.media.video_info import VideoInfo
 from soundini.models.pack import Pack
 from soundini.models.packs import with_prior
-from soundini.rendering.compositing.dissolves import crossfade_edits
+from soundini.rendering.compositing.dissolves import mix_shots
 from soundini.rendering.compositing.stream import Frame, Stream
 from soundini.rendering.drawing.change import loudness_correlation, mean_change_in_mask
 from soundini.sampling.windows.steadiness import SeamMeter
@@ -87,7 +87,8 @@ def run_passes(
         else:
             stream = pass_.run(stream, progress, first_windows[stems.index(pass_)])
             stream = map(measure, stream) if pass_ is measured_stem else stream
-    stream = _blend_dissolves(stream, stems)
+    is_shown = np.any([pass_.cues.strength > 0 for pass_ in stems], 0)
+    stream = mix_shots(stream, first.footage, first.cues.frames.tolist(), is_shown)
     size = first.region.frame_size if first.sampler is None else first.sampler.size
     yield MasksReady(len(first.cues), windows, progress.total, size)
     index, is_unchanged = 0, True
@@ -112,14 +113,6 @@ def run_passes(
         (UNCHANGED,) if is_unchanged else (),
         tuple(progress.sample_files),
     )
-
-
-def _blend_dissolves(stream: Stream, stems: Sequence[Pass]) -> Stream:
-    footage, numbers = stems[0].footage, stems[0].cues.frames
-    dissolved = np.concatenate([shot.dissolved for shot in footage.camera.shots])
-    is_shown = np.any([pass_.cues.strength > 0 for pass_ in stems], 0)
-    rows = numbers - footage.frames.start
-    return crossfade_edits(stream, numbers.tolist(), dissolved[rows], is_shown)
 
 
 def _with_mattes(first: Pass, frames: Iterable[np.ndarray], is_wanted: np.ndarray) -> Stream:

@@ -339,7 +339,10 @@ class Pass:
 
     def seen(self, images: Iterable[np.ndarray], is_wanted: np.ndarray) -> Iterator[Seen]:
         """Analyse the source frames, and compute mattes for those where ``is_wanted`` is true."""
-        frame_infos = self.cues.frame_infos(is_wanted.tolist())
+        frame_infos = [
+            replace(each, edge=self.footage.edge_at(each.number))
+            for each in self.cues.frame_infos(is_wanted.tolist())
+        ]
         if self.sparse_mattes:
             frame_infos = [
                 replace(each, number=n) for n, each in enumerate(frame_infos, frame_infos[0].number)

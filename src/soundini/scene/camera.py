@@ -2,11 +2,11 @@
 
 The *likeness* of two frames is the fraction of their texture that can be tracked. A *break* is a frame with a low likeness to
 the previous frame. A break is a cut unless it is part of a fast movement, or the earlier scene returns, as after a flash.
-A wipe divides two shots too, and is then treated as a dissolve.
+A dissolve or a wipe is a *transition*, whose middle divides two shots.
 """
 
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from copy import copy
 from dataclasses import dataclass
 from itertools import pairwise, product
@@ -17,7 +17,7 @@ import numpy as np
 from soundini.base.resize import fit_within
 from soundini.base.runs import runs
 from soundini.base.threads import one_thread
-from soundini.scene.dissolves import dissolved_shares, find_dissolves
+from soundini.scene.dissolves import find_dissolves
 from soundini.scene.matching import RELIABLE_LIKENESS, BackgroundTracker, Match, Motion, SmallFrame
 from soundini.scene.postproduction import find_overlays
 from soundini.scene.shot import ShotFootage, analyse_shots, decode_copy
@@ -166,13 +166,14 @@ class CameraPath:
             overlays = find_overlays(light)
             steps = _with_blanks(self._steps, overlays.max((1, 2)))
             # A cut under an overlay is found only now, so a very short shot after it may have no copy.
-            dissolves = find_dissolves(light)
+            transitions = find_dissolves(light)
             for wipe in find_wipes(light, self._before.aspect):
-                is_new = all(wipe.stop < x.start or x.stop < wipe.start for x in dissolves)
+                is_new = all(max(wipe) + 1 < min(x) or max(x) + 1 < min(wipe) for x in transitions)
                 if is_new and self._changes_scene(wipe, self._before.aspect):
-                    dissolves.append(wipe)
-            sudden = (n for n in _cuts(steps) if not any(x.start <= n <= x.stop for x in dissolves))
-            spans = pairwise([*sorted([*sudden, *(x[len(x) // 2] for x in dissolves)]), len(steps)])
+                    transitions.append(wipe)
+            middles = {min(x) + len(x) // 2: x for x in transitions}
+            sudden = (n for n in _cuts(steps) if not any(n in x or n - 1 in x for x in transitions))
+            spans = pairwise([*sorted([*sudden, *middles]), len(steps)])
             cuts = [cut for cut, stop in spans if any(n in self._copies for n in range(cut, stop))]
             self._shots = analyse_shots(
                 list(pairwise([0, *cuts, len(steps)])),
@@ -181,7 +182,11 @@ class CameraPath:
                 light,
                 overlays,
                 np.array([step.is_hidden for step in steps]),
-                dissolved_shares([x for x in dissolves if x[len(x) // 2] in cuts], len(steps)),
+                {
+                    n: edge.swapped() if n < cut else edge
+                    for cut in cuts
+                    for n, edge in middles.get(cut, {}).items()
+                },
                 self._copies,
             )
         return self._shots
@@ -191,7 +196,7 @@ class CameraPath:
         """The frames at which another shot begins."""
         return tuple(shot.first for shot in self.shots[1:])
 
-    def _changes_scene(self, wipe: range, aspect: float) -> bool:
+    def _changes_scene(self, wipe: Collection[int], aspect: float) -> bool:
         """Return whether the copies before and after a wipe show different scenes. If not, it was a shadow or a passer-by."""
 
         def views(numbers: range) -> list[SmallFrame]:
@@ -199,8 +204,8 @@ class CameraPath:
             return [SmallFrame(decode_copy(each), aspect) for each in copies]
 
         reach = max(len(wipe), 2 * VIEW_STEP)
-        before = views(range(wipe.start - reach, wipe.start))
-        pairs = product(before, views(range(wipe.stop, wipe.stop + reach)))
+        before = views(range(min(wipe) - reach, min(wipe)))
+        pairs = product(before, views(range(max(wipe) + 1, max(wipe) + 1 + reach)))
         likeness = (BackgroundTracker().match(*pair).likeness for pair in pairs)
         return max(likeness, default=1) < _MAX_WIPED_LIKENESS
 

@@ -3,7 +3,7 @@
 Such a frame is a weighted mean of two unrelated images. That halves the energy of its fine detail, however the images move.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
 import cv2
 import numpy as np
@@ -14,6 +14,7 @@ from soundini.scene.postproduction import (
     MAX_OVERLAY_AREA,
     NOISE_LEVELS,
 )
+from soundini.scene.wipes import Edge
 
 _TRIED_LENGTHS = (4, 6, 9, 13, 19, 27, 38, 54, 80)
 """Candidate lengths of a dissolve, in frames."""
@@ -29,8 +30,8 @@ _MAX_DETAIL_ERROR = 0.3
 """Maximum absolute log ratio between a frame's detail and that of the expected mixture."""
 
 
-def find_dissolves(thumbnails: np.ndarray) -> list[range]:
-    """Return the runs of frames that mix two shots, in order, given the luminance of each frame: ``uint8 [T, h, w]``."""
+def find_dissolves(thumbnails: np.ndarray) -> list[dict[int, Edge]]:
+    """Return the edge in each frame of each dissolve, given the luminance of each frame: ``uint8 [T, h, w]``."""
     images = thumbnails.astype(np.float32)
     detail = np.array([x - cv2.blur(x, (5, 5)) for x in images]).reshape(len(thumbnails), -1)
     images = images.reshape(len(thumbnails), -1)
@@ -45,15 +46,7 @@ def find_dissolves(thumbnails: np.ndarray) -> list[range]:
         is_fade = is_blank[max(0, run.start - 2) : run.stop + 2].any()
         if len(run) > 1 and not is_fade and (not runs or runs[-1].stop < run.start):
             runs.append(run)
-    return runs
-
-
-def dissolved_shares(dissolves: Sequence[range], count: int) -> np.ndarray:
-    """Return the mixing weight of the incoming shot in each frame: 0 outside dissolves, and 0.5 where that shot begins."""
-    shares = np.zeros(count, np.float32)
-    for run in dissolves:
-        shares[run.start : run.stop] = np.arange(1, len(run) + 1) / (len(run) + 1)
-    return shares
+    return [{n: Edge.everywhere((n + 1 - x.start) / (len(x) + 1)) for n in x} for x in runs]
 
 
 def _are_blank(images: np.ndarray) -> np.ndarray:

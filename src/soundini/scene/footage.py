@@ -30,6 +30,7 @@ from soundini.scene.mattes import READ_AHEAD, Mattes, MatteSource, matte_source
 from soundini.scene.outlines import FittedOutlines, SteadyOutlines
 from soundini.scene.shot import CLEAR_OPACITY, ShotFootage, pack_shots, unpack_shots
 from soundini.scene.stage import AS_FILMED, MIN_VISIBLE_OPACITY, Stage
+from soundini.scene.wipes import Edge
 
 _SHORT_CLIP_SECONDS = 5.0
 """A clip up to this length is analysed as a whole, so that a fire stays where it is when its sound is moved in time."""
@@ -63,6 +64,11 @@ class Footage:
         shot = self.shot_of(row)
         return shot, 0 if self.is_still else row - shot.first
 
+    def edge_at(self, number: int) -> Edge | None:
+        """Return :meth:`ShotFootage.edge` for a frame of the video."""
+        shot, frame = self.locate(number - self.frames.start)
+        return shot.edge(frame)
+
     def rows_of(self, shot: ShotFootage) -> range:
         """Return the rows of a shot. A still has only one."""
         return range(shot.first, shot.first + (1 if self.is_still else len(shot)))
@@ -73,7 +79,9 @@ class Footage:
         for index, shot in enumerate(self.camera.shots):
             for frame, is_hidden in enumerate(shot.is_hidden.tolist()):
                 is_wanted = bool(shot.is_edited[frame])
-                yield FrameInfo(next(numbers), index, shot.stage(frame), is_hidden, is_wanted)
+                yield FrameInfo(
+                    next(numbers), index, shot.stage(frame), is_hidden, is_wanted, shot.edge(frame)
+                )
 
     @property
     def is_edited(self) -> np.ndarray:
@@ -255,6 +263,7 @@ class FrameInfo:
     Args:
         is_hidden: whether a flash or a dissolve hides the scene.
         is_wanted: whether its mattes are needed.
+        edge: where its own shot shows, in a dissolve or a wipe.
     """
 
     number: int
@@ -262,6 +271,7 @@ class FrameInfo:
     stage: Stage = AS_FILMED
     is_hidden: bool = False
     is_wanted: bool = True
+    edge: Edge | None = None
 
 
 @dataclass(frozen=True, eq=False)
@@ -327,18 +337,28 @@ def _run_key(frame: tuple[int, tuple[FrameInfo, np.ndarray]]) -> tuple[int, bool
 
 
 def _clear_frames(frames: Iterable[tuple[FrameInfo, np.ndarray]]) -> Iterator[np.ndarray]:
-    """Yield each frame without its fade. A hidden frame is replaced by the last visible frame of its shot, or else the next."""
+    """Yield each frame without its fade. What is hidden in it is taken from the frame before in its shot, or else from the next."""
+
+    def cleared(scene: np.ndarray, frame: tuple[FrameInfo, np.ndarray]) -> np.ndarray:
+        frame_info, image = frame
+        if not frame_info.is_hidden:
+            return frame_info.stage.unfaded(image)
+        if frame_info.edge is None:
+            return scene
+        return np.where(frame_info.edge.weights(image.shape)[..., None] < 1, scene, image)
+
     for _, shot in groupby(frames, lambda frame: frame[0].shot):
-        scene, leading = None, []
-        for frame_info, image in shot:
-            if not frame_info.is_hidden:
-                scene = frame_info.stage.unfaded(image)
-            if scene is None:
-                leading.append(frame_info.stage.unfaded(image))
-            else:
-                yield from [scene] * (len(leading) + 1)
-                leading.clear()
-        yield from leading
+        leading = []
+        for frame in shot:
+            if frame[0].is_hidden:
+                leading.append(frame)
+                continue
+            scene = cleared(frame[1], frame)
+            yield from [*accumulate(leading[::-1], cleared, initial=scene)][:0:-1]
+            yield from accumulate(shot, cleared, initial=scene)
+            break
+        else:
+            yield from (frame_info.stage.unfaded(image) for frame_info, image in leading)
 
 
 class _ParsedFrame(NamedTuple):

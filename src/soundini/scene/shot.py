@@ -28,6 +28,7 @@ from soundini.scene.postproduction import (
     within,
 )
 from soundini.scene.stage import Stage
+from soundini.scene.wipes import Edge
 
 CLEAR_OPACITY = 0.8
 """Minimum opacity for a frame in a fade to be analysed."""
@@ -65,7 +66,7 @@ class ShotFootage:
         matches: the motion from each frame to the next, so one fewer than there are frames.
         fades: the opacity of the scene in each frame, and the grey level that it fades to: ``[T, 2]``.
         is_hidden: whether a flash, a dissolve or something else hides the scene in each frame.
-        dissolved: the mixing weight of the later shot in each frame of a dissolve or a wipe, and 0 in all others.
+        dissolved: the :meth:`edge` in each frame of a dissolve or a wipe, and zeros in all others: ``[T, 4]``.
         marks: a checksum of each frame, which does not depend on the size at which the video is read.
         copies: small JPEG copies of some frames that show the scene, by frame number.
         is_level: whether the stage undoes the camera's roll.
@@ -136,6 +137,10 @@ class ShotFootage:
     def stage(self, frame: int, pixel_aspect: float = 1.0) -> Stage:
         roll, (shown, veil) = float(self._roll[frame]), self.fades[frame].tolist()
         return Stage(self.edges, pixel_aspect, roll, self._shrink_factor, shown, veil)
+
+    def edge(self, frame: int) -> Edge | None:
+        """Return the edge that weighs this shot against its neighbour, if a frame shows both."""
+        return Edge(*self.dissolved[frame].tolist()) if self.dissolved[frame].any() else None
 
     def copy(self, frame: int) -> np.ndarray:
         return decode_copy(self.copies[frame])
@@ -236,7 +241,7 @@ def analyse_shots(
     thumbnails: np.ndarray,
     overlays: np.ndarray,
     is_hidden: np.ndarray,
-    dissolved: np.ndarray,
+    transitions: Mapping[int, Edge],
     copies: Mapping[int, np.ndarray],
 ) -> list[ShotFootage]:
     """Measure the bars, fades and tint of each shot, and choose its copies.
@@ -246,12 +251,15 @@ def analyse_shots(
         matches: the motion to each frame from the previous frame.
         thumbnails: the luminance of each frame, ``uint8 [T, h, w]``.
         overlays: where a logo or a caption lies on an otherwise blank frame, ``bool [T, h, w]``.
+        transitions: the edge in each frame of a dissolve or a wipe.
         copies: small JPEG copies by frame number, at least one in each shot.
     """
     shots: list[ShotFootage] = []
+    dissolved = np.array([transitions.get(n, [0] * 4) for n in range(len(matches))], np.float32)
+    is_mixed = dissolved.any(1)
     for first, stop in spans:
         kept = [n for n in range(first, stop) if n in copies]
-        kept = [n for n in kept if not (is_hidden[n] or dissolved[n] or overlays[n].any())] or kept
+        kept = [n for n in kept if not (is_hidden[n] or is_mixed[n] or overlays[n].any())] or kept
         contrasts = {n: float(thumbnails[n].std()) for n in kept}
         bright = [n for n in kept if contrasts[n] >= CLEAR_OPACITY * max(contrasts.values())]
         samples = [decode_copy(copies[n]) for n in spread_evenly(bright, _MAX_SAMPLES)]
@@ -265,7 +273,7 @@ def analyse_shots(
         lead = int(first > 0 and was_blank)
         is_free = ~_between_bars(overlays[first - lead : stop], edges).any(0)
         shown = measure_fades(inside[first - lead : stop, is_free | ~is_free.any()])[lead:]
-        shown[dissolved[first:stop] > 0] = 1, 0  # into a dark shot, a dissolve looks like a fade
+        shown[is_mixed[first:stop]] = 1, 0  # into a dark shot, a dissolve looks like a fade
         clear = CLEAR_OPACITY * shown[np.subtract(kept, first), 0].max()
         images = [each[within(edges, each.shape)] for each in samples]
         steps = matches[first + 1 : stop]
@@ -279,7 +287,7 @@ def analyse_shots(
                 monochrome_tones(images),
                 steps,
                 shown,
-                is_hidden[first:stop] | (dissolved[first:stop] > 0),
+                is_hidden[first:stop] | is_mixed[first:stop],
                 dissolved[first:stop],
                 _checksums(inside[first:stop]),
                 {n - first: copies[n] for n in kept if shown[n - first, 0] >= clear},

@@ -6,12 +6,23 @@ or on something that passes the camera, the detail moves with the edge. So a sli
 """
 
 from collections.abc import Iterator
+from typing import NamedTuple
 
 import cv2
 import numpy as np
 
-from soundini.scene.postproduction import BLACK_LEVEL
+from soundini.scene.postproduction import BLACK_LEVEL, NOISE_LEVELS
 
+_LINES = 64
+"""Number of directions of a straight edge. These are the first shapes."""
+_SOUGHT_SHAPES = *range(0, _LINES, 8), *range(_LINES, _LINES + 5)
+_SHAPES = range(_LINES + 10)
+"""All shapes that are fitted to a wipe. Each resembles one of those that are sought."""
+_FLAT = -1
+_SOFTNESSES = 0.004, 0.1, 0.2, 0.4, 0.8
+_POSITIONS = 192
+_FULL_CONTRAST_LEVELS = 80
+"""Difference between the two shots at which a pixel tells most about the edge."""
 _BANDS = 12
 _TRIED_LAGS = (2, 3, 5, 8, 13, 20)
 """Candidate numbers of frames in which the edge passes one band. A soft or slow edge needs more."""
@@ -35,8 +46,36 @@ _MIN_STEADINESS = 0.3
 """Minimum amount by which the detail correlates better in place than when it is shifted, or across the edge."""
 
 
-def find_wipes(thumbnails: np.ndarray, aspect: float) -> list[range]:
-    """Return the runs of frames that show parts of two shots, given the luminance of each frame: ``uint8 [T, h, w]``.
+class Edge(NamedTuple):
+    """The border between two shots in one frame. The later shot shows where the order of a shape is below ``position``.
+
+    Attributes:
+        softness: the range of that order in which the shots are mixed. If it is negative, they swap sides.
+        aspect: displayed width of the frame divided by its height.
+    """
+
+    shape: float
+    position: float
+    softness: float
+    aspect: float = 1
+
+    @classmethod
+    def everywhere(cls, weight: float) -> Edge:
+        """Return the edge of a dissolve, which gives the same weight to all pixels."""
+        return cls(_FLAT, weight - 0.5, 1)
+
+    def swapped(self) -> Edge:
+        """Return the edge whose weights are those of the other shot."""
+        return self._replace(softness=-self.softness)
+
+    def weights(self, size: tuple[int, ...]) -> np.ndarray:
+        """Return the mixing weight of the later shot in each pixel of a frame, ``float32 [H, W]``."""
+        order = _order(int(self.shape), *_pixel_centres(*size[:2]), self.aspect)
+        return (0.5 + (self.position - order) / self.softness).clip(0, 1).astype(np.float32)
+
+
+def find_wipes(thumbnails: np.ndarray, aspect: float) -> list[dict[int, Edge]]:
+    """Return the edge in each frame of each wipe, given the luminance of each frame: ``uint8 [T, h, w]``.
 
     Args:
         aspect: displayed width of a frame divided by its height.
@@ -52,16 +91,71 @@ def find_wipes(thumbnails: np.ndarray, aspect: float) -> list[range]:
         if not is_taken[first : last + 1].any():
             is_taken[first : last + 1] = True
             if _is_wipe(images, np.take(starts, maps[shape]), lag):
-                wipes.append(range(first + 1, last))
-    return wipes
+                margins = (
+                    (top, len(thumbnails[0]) - top - high),
+                    (left, thumbnails.shape[2] - left - wide),
+                )
+                begins = np.pad(np.take(starts, maps[shape]), margins, "edge")
+                wipes.append(_fit_edges(thumbnails, begins, lag, aspect))
+    return [wipe for wipe in wipes if wipe]
+
+
+def _order(shape: int, x: np.ndarray, y: np.ndarray, aspect: float) -> np.ndarray:
+    """Return how late an edge reaches points of the frame, which spans -1 to 1.
+
+    The shapes are straight lines, barn doors, a box, an iris, a clock's hand, a diamond, and a box from each corner.
+    """
+    if shape == _FLAT:
+        return np.zeros_like(x)
+    if shape < _LINES:
+        return x * np.cos(np.pi * shape / _LINES) + y * np.sin(np.pi * shape / _LINES)
+    centred = abs(x), abs(y), np.maximum(abs(x), abs(y)), np.hypot(aspect * x, y)
+    corners = (np.maximum(a, b) for a in (x, -x) for b in (y, -y))
+    return (*centred, np.arctan2(aspect * x, y), abs(x) + abs(y), *corners)[shape - _LINES]
+
+
+def _pixel_centres(height: int, width: int) -> tuple[np.ndarray, ...]:
+    return np.meshgrid(*((2 * np.arange(n, dtype=np.float32) + 1) / n - 1 for n in (width, height)))
+
+
+def _fit_edges(images: np.ndarray, starts: np.ndarray, lag: int, aspect: float) -> dict[int, Edge]:
+    """Fit an edge of one shape to a sweep, in which each pixel changes about ``lag`` frames long from its frame in ``starts``.
+
+    A pixel on the edge is a mixture of its levels before and after, so the fit is much finer than the pixels.
+    """
+    first, last = (x.clip(0, len(images) - 1) for x in (starts - 1, starts + lag + 1))
+    before, after = np.take_along_axis(images, np.array([first, last]), 0).astype(np.float32)
+    numbers = np.arange(first.min() + 1, last.max())
+    frames = images[numbers[:, None, None].clip(first, last), *np.indices(starts.shape)]
+    shares = ((frames - before) / (after - before + 1e-3)).clip(0, 1).reshape(len(numbers), -1)
+    trust = np.minimum(abs(after - before), _FULL_CONTRAST_LEVELS).ravel() ** 2
+
+    def fits() -> Iterator[tuple[float, list[Edge], np.ndarray]]:
+        for shape in _SHAPES:
+            order = _order(shape, *_pixel_centres(*starts.shape), aspect)
+            pixel = np.hypot(*np.gradient(order)).clip(1e-3, 1).ravel()
+            sign = np.sign(np.cov(order.ravel(), starts.ravel())[0, 1]) or 1
+            for softness in _SOFTNESSES:
+                margin = softness / 2 + np.median(pixel)
+                positions = np.linspace(
+                    order.min() - margin, order.max() + margin, _POSITIONS, dtype=np.float32
+                )
+                ahead = sign * (positions[:, None] - order.ravel())
+                weights = np.float32(0.5 + ahead / np.hypot(softness, pixel)).clip(0, 1)
+                errors = weights**2 @ trust - 2 * (shares * trust) @ weights.T
+                best = errors.argmin(1)
+                edges = [Edge(shape, x, sign * softness, aspect) for x in positions[best].tolist()]
+                yield errors.min(1).sum(), edges, weights[best][:, trust > NOISE_LEVELS**2].mean(1)
+
+    _, edges, covered = min(fits(), key=lambda fit: fit[0])
+    mixed = np.flatnonzero(abs(covered - 0.5) < 0.495)
+    return {int(numbers[n]): edges[n] for n in range(mixed[0], mixed[-1] + 1)} if len(mixed) else {}
 
 
 def _band_maps(height: int, width: int, aspect: float) -> np.ndarray:
-    """Return the band of each pixel for each shape of edge: straight lines, barn doors, a box, an iris and a clock's hand."""
+    """Return the band of each pixel for each shape that is sought."""
     y, x = np.meshgrid(np.linspace(-1, 1, height), np.linspace(-1, 1, width), indexing="ij")
-    lines = (x * np.cos(angle) + y * np.sin(angle) for angle in np.arange(8) * np.pi / 8)
-    circular = np.hypot(aspect * x, y), np.arctan2(aspect * x, y)
-    orders = np.array([*lines, abs(x), abs(y), np.maximum(abs(x), abs(y)), *circular])
+    orders = np.array([_order(shape, x, y, aspect) for shape in _SOUGHT_SHAPES])
     ranks = orders.reshape(len(orders), -1).argsort(1, stable=True).argsort(1)
     return (ranks * _BANDS // x.size).reshape(orders.shape)
 

@@ -1,8 +1,8 @@
-"""Compare the peak memory of one short edit in a short and in a long clip, and write it to docs/measured.md.
+"""Compare the peak memory of short edits in a short and in a long clip, and write it to docs/measured.md.
 
     python bench/long_clip.py [--minutes 60] [--rate 30] [--options "--preset fast --mattes quick"]
 
-The long clip has its own talk, and a recording of rain that is as long. The script fails if the edit takes over 1.3 times the
+The long clip has its own talk, and a recording of rain that is as long. The script fails if an edit takes over 1.3 times the
 memory there. An hour needs 400 MB of temporary files.
 """
 
@@ -21,6 +21,7 @@ from measuring import Usage, machine, run_measured, with_empty_store, write_sect
 from PIL import ImageOps
 
 from soundini.media.synthetic.sounds import shower
+from soundini.scene.objects.following import load_network
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "tests" / "support"))
 import voices
@@ -29,6 +30,12 @@ MAX_RATIO = 1.3
 SIZE = 128, 72
 """Small frames take little memory themselves, so that any growth with the length shows."""
 TURN_SECONDS = 10
+CASES = {
+    "2 s in the middle": "--during {middle}",
+    "1 s at each end": "--during {ends}",
+    "a box, tracked to the middle": "--during {middle} --box 0.1,0.1,0.8,0.8 --track",
+    "an object, marked without a time": "--during {middle} --object 0.44,0.7",
+}
 
 
 def write_clip(path: Path, seconds: int, rate: int, size: tuple[int, int] = SIZE) -> None:
@@ -66,13 +73,14 @@ def write_rain(path: Path, seconds: int) -> None:
 
 
 def measure(seconds: int, rate: int, options: str) -> Usage:
-    """Edit two seconds in the middle of a clip."""
+    middle, ends = f"{seconds // 2}s-{seconds // 2 + 2}s", f"1s-2s,{seconds - 2}s-{seconds - 1}s"
+    options = options.format(middle=middle, ends=ends)
     with tempfile.TemporaryDirectory() as name:
         clip, sound, output = (Path(name, f) for f in ("in.mp4", "take.wav", "out.mp4"))
         write_clip(clip, seconds, rate)
         write_rain(sound, seconds)
         command = [sys.executable, "-m", "soundini", "edit", str(clip), "-s", str(sound)]
-        command += ["--during", f"{seconds // 2}s-{seconds // 2 + 2}s", "-o", str(output)]
+        command += ["-o", str(output)]
         return run_measured([*command, *options.split()], with_empty_store(Path(name)))
 
 
@@ -83,25 +91,29 @@ def main() -> None:
     parser.add_argument("--options", default="--preset fast --mattes quick")
     parser.add_argument("--output", type=Path, default=Path("docs/measured.md"))
     given = parser.parse_args()
-    short, long = (measure(x, given.rate, given.options) for x in (10, 60 * given.minutes))
+    usages = {
+        name: [measure(x, given.rate, f"{case} {given.options}") for x in (10, 60 * given.minutes)]
+        for name, case in CASES.items()
+    }
     rows = "\n".join(
-        f"| {length} | {usage.cpu_seconds:.0f} | {1024 * usage.peak_gb:.0f} |"
-        for length, usage in (("10 s", short), (f"{given.minutes} minutes", long))
+        f"| {name} | {1024 * short.peak_gb:.0f} | {1024 * long.peak_gb:.0f} | {long.cpu_seconds:.0f} |"
+        for name, (short, long) in usages.items()
     )
     write_section(
         given.output,
         f"""## Long clips
 
-| clip and recording | processor seconds | peak memory, MiB |
-|---|---:|---:|
+| edit | peak MiB in 10 s | in {given.minutes} minutes | processor seconds there |
+|---|---:|---:|---:|
 {rows}
 
-*By `python bench/long_clip.py`, on {machine()}. Each row edits 2 s in the middle of a clip with talk, of \
-{SIZE[0]}x{SIZE[1]} pixels at {given.rate} frames a second, with rain and `{given.options}`.*
+*By `python bench/long_clip.py --minutes {given.minutes}`, on {machine()}, {"with" if load_network() else "without"} SAM. \
+The clip has talk and {SIZE[0]}x{SIZE[1]} pixels at {given.rate} frames a second, and gets rain with `{given.options}`.*
 """,
     )
-    if (ratio := long.peak_gb / short.peak_gb) > MAX_RATIO:
-        raise SystemExit(f"the long clip takes {ratio:.2f} times the memory, more than {MAX_RATIO}")
+    for name, (short, long) in usages.items():
+        if (ratio := long.peak_gb / short.peak_gb) > MAX_RATIO:
+            raise SystemExit(f"{name}: the long clip takes {ratio:.2f} times the memory")
 
 
 if __name__ == "__main__":

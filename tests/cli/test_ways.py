@@ -198,7 +198,7 @@ def test_each_passage_gets_what_fits_it(run, fire_then_patter, moss, out, with_c
     assert "no effect draws" not in printed
     with closing(prepare_edit(Record.read(out.with_suffix(".recipe.json")).request)) as edit:
         drawn, sampled = edit.passes
-        heard = written_sound(edit)[1]
+        heard = written_sound(edit).guides[0]
     assert (drawn.method, sampled.method) == ("drawn", "sampled")
     assert sampled.cues.strength[:6].max() == 0 < sampled.cues.strength[10:].min()
     once = drawn.track.sound.samples * full_level(drawn.track.aligned.sound).peak

@@ -118,7 +118,8 @@ def test_a_loud_clip_is_not_turned_down_outside_the_edit():
     """This looks at the mix before AAC, whose encoder lowers such peaks too."""
     loud = make.tone(6, level=0.99)
     is_added = np.arange(loud.shape[1]) // make.RATE == 1
-    mixed = np.hstack(list(limited(iter(np.hsplit(loud, 60)), make.RATE, is_added)))
+    blocks = limited(iter(np.hsplit(loud, 60)), make.RATE, lambda at, n: is_added[at:][:n].any())
+    mixed = np.hstack(list(blocks))
     before, within, *_, after = (np.abs(second[:, :9600]).max() for second in np.hsplit(mixed, 6))
     assert (before, after) == pytest.approx((0.99, 0.99), abs=0.001)
     assert within < 0.86

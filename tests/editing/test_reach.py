@@ -10,18 +10,19 @@ import pytest
 
 import media_factory as make
 import strange_media as strange
-from soundini import MediaError, load_preset, load_sound
+from soundini import MaskError, MediaError, load_preset, load_sound
 from soundini.base.generators import finish
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.editing.inputs import Reading
 from soundini.editing.jobs.job import Job
 from soundini.editing.reach import Reach
-from soundini.editing.request.edit import EditRequest, MaskRequest
+from soundini.editing.request.edit import AddedSound, EditRequest, MaskRequest
 from soundini.events import FrameDone, MasksReady, StepDone
 from soundini.main import main
 from soundini.media import sound as sound_module
 from soundini.media.synthetic.sounds import shower, write_wav
 from soundini.media.video import Video
+from soundini.scene.masks import clip as clip_module
 
 RAIN = load_preset("fast").replace(effect__name="rain", mattes="quick")
 
@@ -55,15 +56,101 @@ def request_of(video, sound="rain.wav", mask=None, start=None, **settings):
         ({"sound__loop": True}, range(100)),
         ({"sound__envelope": "off"}, range(100)),
         ({"sound__during": "200s-202s"}, range(100)),
-        ({"sound__during": "50s-52s", "region__track": True}, range(100)),
+        ({"sound__during": "50s-52s", "region__track": True}, range(46, 56)),
         ({"sound__during": "50s-52s", "effect__place": "0.5,0.5@80s"}, range(46, 84)),
-        ({"sound__during": "50s-52s", "mask": MaskRequest(object="0.5,0.5")}, range(56)),
+        ({"sound__during": "50s-52s", "mask": MaskRequest(object="0.5,0.5")}, range(46, 56)),
         ({"sound__during": "50s-52s", "mask": MaskRequest(object="0.5,0.5@50s")}, range(46, 56)),
     ],
 )
 def test_the_reach_holds_all_that_the_edit_refers_to(options, frames):
     with Video(clip(100)) as video:
-        assert Reach.of(request_of(video.info.path, **options), video).frames == frames
+        (reach,) = Reach.of(request_of(video.info.path, **options), video)
+    assert reach.frames == frames
+
+
+def frames_of(edit):
+    with closing(edit):
+        events = edit.run(frame.rgb for frame in edit.sources())
+        return np.array([event.rgb for event in events if isinstance(event, FrameDone)])
+
+
+def far_apart(video, **settings):
+    """Rain at both ends of a clip, and snow with the same sound in its middle."""
+    snow = RAIN.replace(effect__name="snow", sound__during="70s-72s")
+    request = request_of(video, sound__during="2s-4s,140s-142s", **settings)
+    return request.model_copy(update={"also": (AddedSound(sound="rain.wav", recipe=snow),)})
+
+
+@pytest.mark.long
+def test_sounds_far_apart_give_the_picture_of_one_reach_without_the_frames_between():
+    request = far_apart(clip(150, options={"crf": "0"}))  # noise would move the camera
+    edit, whole = (prepare_edit(request, reading=Reading(reads_all=x)) for x in (False, True))
+    reaches = [(x.number, x.footage.frames) for x in edit.passes]
+    assert reaches == [(0, range(8)), (1, range(66, 76)), (0, range(136, 146))]
+    assert not any("outside" in warning for warning in edit.warnings)
+    difference = np.abs(frames_of(edit).astype(int) - frames_of(whole)).max()
+    assert difference <= 1
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("has_sound", [True, False])
+def test_sounds_far_apart_are_seen_and_heard_at_their_times(has_sound):
+    source = clip(150, audio=make.tone(150.0, 200, level=0.01) if has_sound else None)
+    with (
+        closing(prepare_edit(far_apart(source, output__crf=0))) as edit,
+        Job.create(edit, Path("job")) as job,
+    ):
+        list(job.run(finish(job.preparing())))
+    with Video(source) as before, Video("out.mp4") as after:
+        pairs = zip(before.frames(), after.frames(), strict=True)
+        seen = [b.time for a, b in pairs if not np.array_equal(a.rgb, b.rgb)]
+    sound = load_sound("out.mp4")
+    levels = np.std(np.split(sound.samples[0, : 150 * sound.sample_rate], 150), 1)
+    assert seen == np.flatnonzero(levels > 0.02).tolist() == [2, 3, 70, 71, 140, 141]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "options",
+    [
+        {"sound__at": "2s"},
+        {"mask": MaskRequest(paths=("mask.mp4",))},
+    ],
+    ids=["silent", "without a mask"],
+)
+def test_a_reach_in_which_nothing_can_show_is_no_error(options):
+    half = np.uint8(255 * (np.indices((36, 64, 3))[0] < 18))
+    make.write_video(Path("mask.mp4"), [half] * 30 + [0 * half] * 50, fps=1)
+    with closing(
+        prepare_edit(request_of(clip(80), sound__during="2s-4s,70s-72s", **options))
+    ) as edit:
+        assert sum(x.edited_frames for x in edit.passes) == 2
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("has_cut", [False, True])
+@pytest.mark.parametrize(
+    "mask", [MaskRequest(box="8,14,20,20"), MaskRequest(object="8,14,20,20")], ids=["box", "mark"]
+)
+def test_what_is_marked_at_the_start_is_followed_to_a_far_reach(monkeypatch, mask, has_cut):
+    monkeypatch.setattr(clip_module, "_BLOCK_FRAMES", 10)
+    monkeypatch.setattr(clip_module, "_OVERLAP_FRAMES", 8)
+    frames = [make.texture(54, 96, int(has_cut and n >= 20)) // 2 for n in range(50)]
+    for n, frame in enumerate(frames):
+        frame[14:34, 8 + n : 28 + n] = make.texture(20, 20, 5) // 4 + np.uint8([190, 0, 0])
+    video = make.write_video(Path("a.mp4"), frames, fps=1)
+    request = request_of(video, mask=mask, sound__during="44s-46s", region__track=bool(mask.box))
+    if has_cut:
+        with pytest.raises(MaskError, match="not seen from frame 40 on"):
+            prepare_edit(request)
+        return
+    edit, whole = (prepare_edit(request, reading=Reading(reads_all=x)) for x in (False, True))
+    assert edit.analysed == 10
+    assert edit.passes[0].region.bounds[4].x == pytest.approx(52, abs=4)
+    assert edit.warnings == whole.warnings
+    assert np.array_equal(edit.passes[0].region.masks[4], whole.passes[0].region.masks[44])
+    edit.close()
+    whole.close()
 
 
 @pytest.mark.long
@@ -149,8 +236,18 @@ def test_a_job_resumes_with_the_frames_that_it_began_with(tmp_path, reads_all):
         Job.create(edit, tmp_path / "job") as job,
         closing(finish(job.preparing())) as resumed,
     ):
-        assert resumed.frames == edit.frames
-        assert len(resumed.written.frames) == 45
+        assert resumed.analysed == edit.analysed == (45 if reads_all else 10)
+        assert len(resumed.frames) == 45
+
+
+@pytest.mark.long
+def test_a_job_that_began_with_other_reaches_starts_again(tmp_path):
+    request = request_of(tmp_path / clip(45), sound__during="20s-22s")
+    with closing(prepare_edit(request)) as edit, Job.create(edit, tmp_path / "job") as job:
+        job.update(frames=26)
+        with closing(finish(job.preparing())) as resumed:
+            assert any("started again" in note for note in resumed.notes)
+        assert job.record.frames == 10
 
 
 @pytest.mark.parametrize("more", [["-o", "out.mp4"], ["-o", "out.mp4", "--dry-run"]])

@@ -52,7 +52,11 @@ def planned(sound="", *, driven_by=None, end=None, also=(), **settings):
     )
     with closing(prepare_edit(request)) as edit:
         cues = edit.passes[0].cues
-        return lambda time: np.interp(time, cues.times, cues.strength), written_sound(edit)[1], edit
+        return (
+            lambda time: np.interp(time, cues.times, cues.strength),
+            written_sound(edit)[1].get(0),
+            edit,
+        )
 
 
 def level(sound, begin, end):

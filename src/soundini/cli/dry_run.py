@@ -20,7 +20,7 @@ from soundini.config.presets import setting
 from soundini.config.recipe import Recipe
 from soundini.config.section import setting_names
 from soundini.editing.cost import estimate
-from soundini.editing.edit import FileEdit
+from soundini.editing.edit import FileEdit, by_reach
 from soundini.editing.models import ModelCache
 from soundini.editing.overview import Overview
 from soundini.editing.passes import Pass
@@ -47,7 +47,7 @@ def print_plan(request: EditRequest, *, exact: bool = False) -> None:
     """
     if not exact:
         with suppress(MaskError, UnheardError):  # the exact plan may still succeed
-            overview = Overview.of_reach(request)
+            overview = Overview.of(request, is_whole=False)
             if excerpts := overview.for_dry_run():
                 return _print_from_excerpts(overview, excerpts)
             return _print_from_full_video(request, is_rough=True)
@@ -58,11 +58,8 @@ def _print_from_full_video(request: EditRequest, *, is_rough: bool) -> None:
     with closing(prepare(request, is_rough=is_rough)) as edit:
         with CONSOLE.status("measuring a step"):
             cost = estimate(edit)
-        written = edit.written
-        _print_inputs(edit, written.frames, float(written.times[-1]))
-        for number, (sound_pass, single) in enumerate(
-            zip(edit.passes, request.per_sound, strict=True)
-        ):
+        _print_inputs(edit, edit.frames, float(edit.times[-1]))
+        for number, (sound_pass, single) in enumerate(edit.sounds):
             sound = sound_pass.track.sound
             name = "" if sound is None else f"{single.sound_path}: {sound.duration:.2f} s; "
             _print_line("sound", f"{name}{describe_sound(sound_pass)}")
@@ -74,7 +71,8 @@ def _print_from_full_video(request: EditRequest, *, is_rough: bool) -> None:
                 _print_stem(stem, with_windows=True)
         seconds, warnings = edit.reading_seconds + cost.seconds, [*edit.warnings]
         if is_rough or edit.unfollowed:  # the exact mattes are still to be made
-            matte_seconds = np.count_nonzero(edit.passes[0].footage.is_edited) * cost.matte_seconds
+            edited = sum(int(each[0].footage.is_edited.sum()) for each in by_reach(edit.passes))
+            matte_seconds = edited * cost.matte_seconds
             seconds += matte_seconds
             warnings += [_ROUGH_MATTES] if is_rough and matte_seconds else []
         _print_cost(request, seconds, cost.memory, warnings)

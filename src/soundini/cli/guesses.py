@@ -32,10 +32,12 @@ def confirm_guesses(request: EditRequest) -> tuple[EditRequest, list[Message], R
     if request.models != SMALL_PACK:
         return request, [], None
     warnings, recipes = [], list(request.recipes)
-    overview = Overview.of_reach(request)
+    overview = Overview.of(request, is_whole=False)
     loaded = overview.load()
-    for number, single in enumerate(request.per_sound):
-        sound, recipe = loaded[number].along(overview.edges), single.recipe
+    answered: list[dict[float, tuple[str, str]]] = [{} for _ in recipes]
+    for index, each in enumerate(loaded):
+        number, single = each.number, request.per_sound[each.number]
+        (sound, _), recipe = overview.aligned(each), single.recipe
         name = f"{single.sound_path}: " if request.also else ""
         if not single.driven_by and (quiet := quiet_opening(sound, is_own=single.sound == SELF)):
             print_warning(f"{name}{shown(quiet)}")
@@ -44,30 +46,33 @@ def confirm_guesses(request: EditRequest) -> tuple[EditRequest, list[Message], R
             continue
         listener = load_listener(EMBEDDED, request.listener)
         track = listen(sound, listener)
-        loaded[number] = replace(loaded[number], track=track)
+        loaded[index] = replace(each, track=track)
         track = normalise_passages(track) if recipe.samples_frames else track
         if sound.sound and not track.strength.any():  # silent part: classify the whole sound
             track = hear(sound.sound, listener, recipe.sound)
         print_line("heard", f"{name}{format_shares(track.summary)}")
         doubts = list(sound_doubts(track))
         warnings += doubts
-        if (answers := _ask_about_passages(track)) is None:
+        if not _ask_about_passages(track, answered[number]):
             for doubt in doubts:
                 print_warning(f"{name}{shown(doubt)}")
-        else:
-            recipes[number] = recipe.replace(sound__heard_as=answers)
+    for number, answers in enumerate(answered):
+        if any(guess != word for guess, word in answers.values()):
+            timeline = ",".join(f"{begin:g}s:{word}" for begin, (_, word) in answers.items())
+            said = timeline if len(answers) > 1 else answers[0.0][1]
+            recipes[number] = recipes[number].replace(sound__heard_as=said)
     reading = Reading(sounds=loaded) if recipes == [*request.recipes] else None
     return request.with_recipes(recipes), warnings, reading
 
 
-def _ask_about_passages(track: SoundTrack) -> str | None:
-    """Ask about each doubtful passage, and return ``sound.heard_as``: empty if all are confirmed, None if none was asked."""
-    all_passages = passages(track)
-    is_terminal = can_ask() and sys.stdout.isatty()
-    if not (is_terminal and track.table and any(passage.is_doubtful for passage in all_passages)):
-        return None
-    word_by_time: dict[float, str] = {}
-    heard_until, is_changed = -1.0, False
+def _ask_about_passages(track: SoundTrack, answers: dict[float, tuple[str, str]]) -> bool:
+    """Ask about each doubtful passage, and return whether that was done.
+
+    Args:
+        answers: receives the guess and the answer for each passage, by the second of the sound at which it begins.
+    """
+    all_passages = passages(track) if can_ask() and sys.stdout.isatty() and track.table else []
+    heard_until = max(answers, default=-1.0)
     for passage in all_passages:
         sound_times = passage.track.aligned.moments.round(2)
         if sound_times[0] <= heard_until:  # a loop plays it again
@@ -80,12 +85,8 @@ def _ask_about_passages(track: SoundTrack) -> str | None:
         if passage.is_doubtful:
             others = [other for other in guesses_of(passage, row) if other.name != guess.name]
             word = _ask_for_word(passage, [guess, *others], with_time=len(all_passages) > 1)
-        word_by_time[float(sound_times[0]) if word_by_time else 0.0] = word
-        is_changed |= word != guess.word
-    if not is_changed:
-        return ""
-    timeline = ",".join(f"{begin:g}s:{word}" for begin, word in word_by_time.items())
-    return timeline if len(word_by_time) > 1 else word_by_time[0.0]
+        answers[float(sound_times[0]) if answers else 0.0] = guess.word, word
+    return any(passage.is_doubtful for passage in all_passages)
 
 
 def _ask_for_word(passage: Passage, guesses: list[Guess], *, with_time: bool) -> str:

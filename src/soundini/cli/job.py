@@ -8,6 +8,8 @@ from contextlib import closing, suppress
 from dataclasses import replace
 from pathlib import Path
 
+import numpy as np
+
 from soundini.base.generators import finish
 from soundini.base.memory import share_one_heap
 from soundini.cli.files import check_curve, write_curve
@@ -105,10 +107,13 @@ def do_edit(
         if is_slow(request):
             print_wait([Overview.guess_seconds(request, heard.sounds if heard else ())])
         with closing(prepare(request, _print_rough_plan(request, heard), heard=heard)) as edit:
-            times = [edit.passes[0].idle_seconds[0] + float(time) for time in edit.times[:-1]]
-            for path, sound_pass in zip(curves, edit.passes, strict=False):
-                sound_times = sound_pass.track.aligned.moments.tolist()
-                write_curve(path, times, sound_pass.cues.strength.tolist(), sound_times)
+            for number, path in enumerate(curves):
+                rows = [
+                    (x.cues.times - float(edit.began), x.cues.strength, x.track.aligned.moments)
+                    for x in edit.passes
+                    if x.number == number
+                ]
+                write_curve(path, *np.hstack(rows).tolist())
             if keeps_job and (job := _create_job(edit, folder)):
                 with job:
                     return _run_job(job, edit, preview, printed_warnings)

@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from contextlib import closing
+from itertools import compress
 
 import numpy as np
 
@@ -9,6 +10,7 @@ from soundini.cli.files import spread_indices
 from soundini.cli.job import prepare
 from soundini.cli.messages import print_warning
 from soundini.cli.sounds import print_sounds
+from soundini.config.pointing import SAME_TIME
 from soundini.editing.edit import FileEdit
 from soundini.editing.overview import Overview
 from soundini.editing.request.edit import EditRequest
@@ -31,7 +33,7 @@ type Previews = list[tuple[np.ndarray, np.ndarray, int]]
 
 def edit_few_frames(request: EditRequest, count: int, *, exact: bool) -> Previews:
     """Edit ``count`` frames where the sound is loudest. With ``exact``, the whole video is read."""
-    excerpts = [None] if exact else Overview.of_reach(request).around_loudest(count)
+    excerpts = [None] if exact else Overview.of(request, is_whole=False).around_loudest(count)
     try:
         return _edit_excerpts(request, excerpts, count if len(excerpts) == 1 else 1)
     except MaskError:  # the mask may be empty around the loudest moments
@@ -53,7 +55,9 @@ def _edit_excerpts(request: EditRequest, excerpts: Sequence[range | None], count
                     "only a few seconds were read, so the edit may put the effect at another place; "
                     "--exact reads the whole video"
                 )
-            short_edit = edit.cut(_choose_frames(edit, count), neighbours=False)
+            short_edit = edit.cut(
+                [*map(edit.frames.index, _choose_frames(edit, count))], neighbours=False
+            )
             sources, edited = [frame.rgb for frame in short_edit.sources()], []
             for event in short_edit.run(sources):
                 if isinstance(event, FrameDone):
@@ -68,23 +72,24 @@ def _edit_excerpts(request: EditRequest, excerpts: Sequence[range | None], count
 
 
 def _placement_needs_whole_shot(edit: FileEdit) -> bool:
-    pairs = zip(edit.passes, edit.request.per_sound, strict=True)
-    return any(sound_pass.cues.layouts and not x.mask.has_region for sound_pass, x in pairs)
+    return any(sound_pass.cues.layouts and not x.mask.has_region for sound_pass, x in edit.sounds)
 
 
 def _choose_frames(edit: FileEdit, count: int) -> list[int]:
     """Choose frames with a mask: several spread evenly, or the one that best shows the effect of the loudest moment."""
-    first_pass = edit.passes[0]
-    cues = first_pass.cues
-    masked = [i for i, box in enumerate(first_pass.region.bounds) if box is not None]
+    passes = [x for x in edit.passes if x.number == 0]
     if count > 1:
+        masked = [n for x in passes for n in compress(x.cues.frames.tolist(), x.region.bounds)]
         return [masked[i] for i in spread_indices(len(masked), count)]
+    first_pass = max(passes, key=lambda x: x.cues.strength.max())
+    cues, strength = first_pass.cues, first_pass.track.strength
+    masked = [i for i, box in enumerate(first_pass.region.bounds) if box is not None]
     # Where the user has deleted an onset, the sound is loud but the effect does not show.
-    level = edit.track.strength * (minimum_strength(first_pass.driver) + _WEIGHT_WITHOUT_ONSET)
+    level = strength * (minimum_strength(first_pass.driver) + _WEIGHT_WITHOUT_ONSET)
     loudest = max(masked, key=lambda i: float(level[i]))
     follows_onsets = any(effect.strikes for effect in cues.effects.values())
     if follows_onsets and cues.ages[loudest] < _PEAK_SECONDS:
         loudest = next(i for i in masked if cues.onsets[i] == cues.onsets[loudest])
-    visible_time = edit.times[loudest] + (_COVER_SECONDS if first_pass.painting else _FLASH_SECONDS)
-    later = [i for i in masked if i >= loudest and edit.times[i] <= visible_time]
-    return [max(later, key=lambda i: (float(edit.track.strength[i]) > 0, i))]
+    visible_time = cues.times[loudest] + (_COVER_SECONDS if first_pass.painting else _FLASH_SECONDS)
+    later = [i for i in masked if i >= loudest and cues.times[i] <= visible_time + SAME_TIME]
+    return [int(cues.frames[max(later, key=lambda i: (float(strength[i]) > 0, i))])]

@@ -21,14 +21,14 @@ _MAX_PASSAGES = 12
 
 def print_sounds(edit: FileEdit, printed_warnings: Sequence[Message] = ()) -> None:
     """Print each sound with its passages, and the warnings that are new."""
-    pairs = list(zip(edit.passes, edit.request.per_sound, strict=True))
+    pairs = edit.sounds
     for number, (sound_pass, request) in enumerate(pairs):
-        name = f"{request.sound_path}: " if len(pairs) > 1 and request.sound else ""
+        name = f"{request.sound_path}: " if edit.request.also and request.sound else ""
         print(f"{name}{describe_sound(sound_pass)}", flush=True)
         if sound_pass.follows_plan:
             print_passages(edit.plan_lines(number))
         elif request.recipe.sound.passages == "all":
-            completing = (other_pass for other_pass, other in pairs if other.completes(request))
+            completing = (x for x, other in pairs[number:] if other.completes(request))
             lines = _describe_passages(sound_pass, next(completing, None))
             print_passages(lines if len(lines) > 1 else [])
         for warning in edit.warnings_of(number):

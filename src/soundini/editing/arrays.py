@@ -77,4 +77,4 @@ def placed_sound(sound: Sound | None, recipe: Recipe, count: int, frame_rate: fl
     used = sound and sound.within(*config.part)
     loudest = full_level(used).loudest if used and config.loudest_at else 0.0
     plays = plays_of(config, 0.0, lambda frame: frame / frame_rate, lambda: loudest)
-    return PlacedSound.playing(used, config, plays, count / frame_rate)
+    return PlacedSound.playing(used, config, plays, (-np.inf, count / frame_rate))

@@ -117,8 +117,8 @@ def quick_estimate_seconds(edit: FileEdit, *, is_rough: bool = False) -> float:
     if edit.steps and edit.pack.name not in LAPTOP_PACKS:
         return 0.0
     megapixels = edit.info.width * edit.info.height / 1e6
-    parsed = np.count_nonzero(np.any([pass_.needs_mattes for pass_ in edit.stems], 0))
-    work = len(edit.written.frames) * CODING_SECONDS * megapixels
+    parsed = len({n for x in edit.stems for n in x.cues.frames[x.needs_mattes].tolist()})
+    work = len(edit.frames) * CODING_SECONDS * megapixels
     networks = parsed * _FINE_SECONDS * (edit.request.recipe.mattes == "fine")
     networks += _OBJECT_SECONDS * (unfollowed := edit.unfollowed)
     networks += is_rough * parsed * edit.followed * FOLLOWING_SECONDS
@@ -192,7 +192,8 @@ def _memory_need(pass_: Pass) -> Callable[[Recipe], float]:
 
 def _read(edit: FileEdit, pass_: Pass, frames: range) -> Iterator[Frame]:
     """Decode some frames, and return an iterator that computes their mattes lazily."""
-    excerpt = replace(edit, passes=(pass_,)).cut(frames, neighbours=False)
+    rows = np.searchsorted(edit.frames, pass_.cues.frames[frames]).tolist()
+    excerpt = replace(edit, passes=(pass_,)).cut(rows, neighbours=False)
     (excerpt_pass,) = excerpt.passes
     inputs = excerpt_pass.seen(
         [frame.rgb for frame in excerpt.sources()], np.ones(len(frames), bool)

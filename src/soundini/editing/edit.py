@@ -1,13 +1,14 @@
 """Run a planned edit: stream the frames through its passes, each over the result of the one behind it.
 
-A *pass* is all the work for one sound. It has a *stem* for each thing that the sound shows, such as a meadow and then a sea.
+A *pass* is all the work for one sound in one :mod:`~soundini.editing.reach`. It has a *stem* for each thing that the sound shows,
+such as a meadow and then a sea.
 """
 
-from collections.abc import Generator, Iterable, Sequence
-from contextlib import closing
+from bisect import bisect_left
+from collections.abc import Generator, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
-from itertools import accumulate, count, islice
+from itertools import accumulate, count, groupby, islice
 
 import numpy as np
 
@@ -15,7 +16,6 @@ from soundini.base.memory import return_memory
 from soundini.editing.depth import by_depth
 from soundini.editing.passes import Pass
 from soundini.editing.plan import PlannedPassage, plan_of
-from soundini.editing.reach import Reach
 from soundini.editing.request.edit import EditRequest
 from soundini.editing.request.record import PARSER, Plugin, follower_versions, versions
 from soundini.editing.warnings import (
@@ -48,18 +48,23 @@ from soundini.sound.track.onsets import without_attack
 
 
 def run_passes(
-    passes: Sequence[Pass], frames: Iterable[np.ndarray], store: WindowStore | None = None
+    passes: Sequence[Pass],
+    frames: Iterable[np.ndarray],
+    store: WindowStore | None = None,
+    numbers: Sequence[int] = (),
 ) -> Generator[EditEvent]:
     """Edit a stream of frames, ``uint8 [H, W, 3]``. Stop iterating to cancel.
 
     Args:
         store: saves finished windows, so that the edit can be resumed. It does not affect the result.
+        numbers: the frames' numbers in the video, if the passes do not cover all. The others are copied.
 
     Yields:
         :class:`MasksReady`, then :class:`MaskMade`, :class:`FitStepDone`, :class:`StepDone` and :class:`FrameDone` as they
         come, then :class:`EditDone` with the metrics of the first pass.
     """
-    first, stems = passes[0], [stem for pass_ in passes for stem in pass_.stems]
+    first, stems = min(passes, key=lambda x: x.number), [x for pass_ in passes for x in pass_.stems]
+    numbers, frames = numbers or first.cues.frames.tolist(), iter(frames)
     progress = Progress(store, sum(pass_.steps for pass_ in stems))
     seams = None
     if first.sampler and not first.painting and not first.others:
@@ -78,41 +83,62 @@ def run_passes(
         return item
 
     *first_windows, windows = accumulate((pass_.windows for pass_ in stems), initial=0)
-    stream = _with_mattes(first, frames, np.any([pass_.needs_mattes for pass_ in stems], 0))
-    layers = by_depth(passes)
-    *_, measured_stem = (x.owner for x in layers if x.owner in first.stems and not x.is_overlay)
-    for pass_, is_overlay in layers:
-        if is_overlay:
-            stream = pass_.run_overlay(stream)
-        else:
-            stream = pass_.run(stream, progress, first_windows[stems.index(pass_)])
-            stream = map(measure, stream) if pass_ is measured_stem else stream
-    is_shown = np.any([pass_.cues.strength > 0 for pass_ in stems], 0)
-    stream = mix_shots(stream, first.footage, first.cues.frames.tolist(), is_shown)
     size = first.region.frame_size if first.sampler is None else first.sampler.size
-    yield MasksReady(len(first.cues), windows, progress.total, size)
+    yield MasksReady(len(numbers), windows, progress.total, size)
+
+    def edited(together: Sequence[Pass]) -> Stream:
+        own = [stem for pass_ in together for stem in pass_.stems]
+        cues, footage = own[0].cues, own[0].footage
+        is_wanted = np.any([pass_.needs_mattes for pass_ in own], 0)
+        stream = _with_mattes(own[0], islice(frames, len(cues)), is_wanted)
+        layers = by_depth(together)
+        measured = [x.owner for x in layers if x.owner in first.stems and not x.is_overlay][-1:]
+        for pass_, is_overlay in layers:
+            if is_overlay:
+                stream = pass_.run_overlay(stream)
+            else:
+                stream = pass_.run(stream, progress, first_windows[stems.index(pass_)])
+                stream = map(measure, stream) if pass_ in measured else stream
+        is_shown = np.any([pass_.cues.strength > 0 for pass_ in own], 0)
+        return mix_shots(stream, footage, cues.frames.tolist(), is_shown)
+
+    def copied(until: int) -> Iterator[FrameDone]:
+        if until > index:
+            return_memory()  # measuring a long recording, or editing, leaves much of the heap unused
+        return map(FrameDone, range(index, until), frames, strict=False)
+
     index, is_unchanged = 0, True
-    for item in stream:
-        if isinstance(item, Frame):
-            is_unchanged = is_unchanged and looks_same(item.seen.picture, item.edited)
-            yield FrameDone(index, item.edited, item.hidden)
-            index += 1
-        else:
-            yield item
+    for together in by_reach(passes):
+        start = bisect_left(numbers, together[0].cues.frames[0])
+        yield from copied(start)
+        index = start
+        for item in edited(together):
+            if isinstance(item, Frame):
+                is_unchanged = is_unchanged and looks_same(item.seen.picture, item.edited)
+                yield FrameDone(index, item.edited, item.hidden)
+                index += 1
+            else:
+                yield item
+    yield from copied(len(numbers))
     level = first.cues.strength
     if first.scene_sampler:
         level = without_attack(level, first.cues.times)
     yield EditDone(
-        index,
+        len(numbers),
         progress.seconds,
         None,
-        progress.losses.get(0, {}),
+        progress.losses.get(first_windows[stems.index(first)], {}),
         seams and seams.figures(),
         loudness_correlation(level, changes),
         progress.sampled,
         (UNCHANGED,) if is_unchanged else (),
         tuple(progress.sample_files),
     )
+
+
+def by_reach(passes: Sequence[Pass]) -> list[list[Pass]]:
+    """Group the passes that edit the same frames."""
+    return [[*together] for _, together in groupby(passes, lambda pass_: pass_.footage.frames)]
 
 
 def _with_mattes(first: Pass, frames: Iterable[np.ndarray], is_wanted: np.ndarray) -> Stream:
@@ -130,14 +156,14 @@ class FileEdit:
     """A checked and planned edit of a part of a video file. Nothing is computed or written yet.
 
     Args:
-        passes: one for each of ``request.per_sound``.
+        passes: reach by reach, one for each sound that is heard there.
+        frames: the number of each frame in the video. Those that no pass covers are copied.
         times: start of each frame in seconds from the first frame, followed by the end of the last frame.
         began: time of the first frame in the video.
         spools: the temporary files that hold the masks until :meth:`close`.
         side: maximum side length in pixels if the frames are downscaled for editing, or None.
         notes: assumptions about the inputs, one line each.
         reading_seconds: wall time of reading the inputs, including object tracking.
-        reach: the whole part, if the passes cover only some of its frames. See :attr:`written`.
         concealed: the seconds of the damaged frames that :meth:`sources` has met.
     """
 
@@ -145,32 +171,30 @@ class FileEdit:
     pack: Pack
     info: VideoInfo
     passes: tuple[Pass, ...]
+    frames: Sequence[int]
     times: tuple[Fraction, ...]
     began: Fraction
     spools: tuple[MaskSpool, ...]
     side: int | None = None
     notes: tuple[Message, ...] = ()
     reading_seconds: float = 0.0
-    reach: Reach | None = None
     concealed: set[Fraction] = field(default_factory=set)
 
     @property
-    def written(self) -> FileEdit:
-        """The same edit with all frames of its output."""
-        if self.reach is None:
-            return self
-        values = vars(self) | {"times": self.reach.times, "began": self.reach.began, "reach": None}
-        return PaddedEdit(**values, inner=self, part=self.reach.part)
+    def analysed(self) -> int:
+        """The number of frames that the passes cover."""
+        return sum(len(together[0].cues) for together in by_reach(self.passes))
 
     @property
-    def frames(self) -> list[int]:
-        """The number of each frame in the video."""
-        return self.passes[0].cues.frames.tolist()
+    def sounds(self) -> list[tuple[Pass, EditRequest]]:
+        """Each pass with the request of its sound."""
+        singles = self.request.per_sound
+        return [(pass_, singles[pass_.number]) for pass_ in self.passes]
 
     @property
     def track(self) -> SoundTrack:
-        """The analysis of the first sound."""
-        return self.passes[0].track
+        """The analysis of the first sound, where it is first heard."""
+        return min(self.passes, key=lambda pass_: pass_.number).track
 
     @property
     def stems(self) -> list[Pass]:
@@ -193,18 +217,23 @@ class FileEdit:
     @property
     def followed(self) -> int:
         """The number of sounds for which objects, people or the ground are tracked."""
-        return sum(
-            single.mask.follows_objects
-            or pass_.region.chosen == SUBJECT
-            or pass_.recipe.effect.figures == "followed"
-            or isinstance(pass_.footage.mattes, OutlinedMattes)
-            for single, pass_ in zip(self.request.per_sound, self.passes, strict=True)
+        return len(
+            {
+                pass_.number
+                for pass_, single in self.sounds
+                if single.mask.follows_objects
+                or pass_.region.chosen == SUBJECT
+                or pass_.recipe.effect.figures == "followed"
+                or isinstance(pass_.footage.mattes, OutlinedMattes)
+            }
         )
 
     @property
     def unfollowed(self) -> int:
         """The number of frames in which people or the ground still have to be tracked, counted once per object."""
-        pending = pending_objects(self.passes[0].footage.mattes)
+        pending = [
+            x for each in by_reach(self.passes) for x in pending_objects(each[0].footage.mattes)
+        ]
         # Only the first object is looked up in the cache: checking the others would decode all their frames.
         return 0 if not pending or pending[0].is_stored else sum(each.frames for each in pending)
 
@@ -229,21 +258,19 @@ class FileEdit:
     @property
     def surprises(self) -> tuple[Message, ...]:
         """The warnings that the edit may show something other than was asked for."""
-        return tuple(
-            x for n, pass_ in enumerate(self.passes) for x in surprises(pass_, self.request, n)
-        )
+        return tuple(x for pass_ in self.passes for x in surprises(pass_, self.request))
 
     def plan(self, number: int) -> list[PlannedPassage]:
-        """Describe what the paper's method will show in each passage of one sound."""
+        """Describe what the paper's method will show in each passage of one pass."""
         return plan_of(self.passes[number])
 
     def plan_lines(self, number: int) -> list[str]:
         return [f"{f'{x.begin:.1f} to {x.end:.1f} s':>16}  {x}" for x in self.plan(number)]
 
     def warnings_of(self, number: int) -> list[Message]:
-        """Return the warnings of one sound."""
+        """Return the warnings of one pass."""
         pass_ = self.passes[number]
-        return [*surprises(pass_, self.request, number), *silence_warnings(pass_)]
+        return [*surprises(pass_, self.request), *silence_warnings(pass_, self.passes)]
 
     @property
     def warnings(self) -> tuple[Message, ...]:
@@ -262,73 +289,34 @@ class FileEdit:
     def sources(self, planes: str | None = None) -> Generator[VideoFrame]:
         """Read the frames of the video, with their original planes in the pixel format ``planes``."""
         numbers = self.frames
-        wanted = set(numbers)
-        with closing(self._decoded(range(numbers[0], numbers[-1] + 1), planes)) as frames:
-            yield from (frame for frame in frames if frame.index in wanted)
-
-    def _decoded(self, numbers: range, planes: str | None) -> Generator[VideoFrame]:
         with open_again(self.info, planes=planes, side=self.side) as reader:
             reader.concealed = self.concealed
-            yield from reader.frames(numbers.start, numbers.stop)
+            frames = reader.frames(numbers[0], numbers[-1] + 1)
+            yield from (x for x in frames if numbers[bisect_left(numbers, x.index)] == x.index)
 
     def run(
         self, frames: Iterable[np.ndarray], store: WindowStore | None = None
     ) -> Generator[EditEvent]:
         """Edit the frames of :meth:`sources`, see :func:`run_passes`."""
-        return run_passes(self.passes, frames, store)
+        return run_passes(self.passes, frames, store, self.frames)
 
     def cut(self, chosen: Sequence[int], *, neighbours: bool = True) -> FileEdit:
         """Return the edit of a few of the frames, see :meth:`Pass.select`. Both share their masks: closing one closes both."""
         picked = list(chosen)
         began = self.times[picked[0]]
         edges = [*(self.times[i] for i in picked), self.times[picked[-1] + 1]]
+        frames = [self.frames[i] for i in picked]
+        rows = (np.flatnonzero(np.isin(x.cues.frames, frames)).tolist() for x in self.passes)
+        pairs = zip(self.passes, rows, strict=True)
         return replace(
             self,
-            passes=tuple(pass_.select(picked, neighbours=neighbours) for pass_ in self.passes),
+            passes=tuple(pass_.select(own, neighbours=neighbours) for pass_, own in pairs if own),
+            frames=frames,
             times=tuple(time - began for time in edges),
             began=self.began + began,
-            reach=None,
         )
 
     def close(self) -> None:
         """Delete the masks on disk."""
         for spool in self.spools:
             spool.close()
-
-
-@dataclass(frozen=True, eq=False, kw_only=True)
-class PaddedEdit(FileEdit):
-    """An edit of the frames ``part``, of which those before and after the frames of ``inner`` are only copied."""
-
-    inner: FileEdit
-    part: range
-
-    @property
-    def frames(self) -> list[int]:
-        return list(self.part)
-
-    def sources(self, planes: str | None = None) -> Generator[VideoFrame]:
-        return self._decoded(self.part, planes)
-
-    def run(
-        self, frames: Iterable[np.ndarray], store: WindowStore | None = None
-    ) -> Generator[EditEvent]:
-        copies = (FrameDone(index, rgb) for index, rgb in enumerate(frames))
-        lead = self.inner.frames[0] - self.part.start
-        return_memory()  # measuring a long recording leaves much of the heap unused
-        # The inner edit decodes for itself, because it reads ahead before the leading frames are due.
-        with (
-            closing(self.inner.sources()) as sources,
-            closing(self.inner.run((frame.rgb for frame in sources), store)) as events,
-        ):
-            for event in events:
-                if isinstance(event, FrameDone):
-                    yield from islice(copies, 0 if event.index else lead)
-                    yield replace(event, index=next(copies).index)
-                elif isinstance(event, MasksReady | EditDone):
-                    if isinstance(event, EditDone):
-                        return_memory()
-                        yield from copies
-                    yield replace(event, frames=len(self.part))
-                else:
-                    yield event

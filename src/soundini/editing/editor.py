@@ -305,9 +305,8 @@ class SoundEditor:
         pack = self._pack_for(request)
         check_names(request, clip)
         notes: list[Message] = []
-        work = planning(
-            request, clip, [LoadedSound(placed)], lambda: pack, notes, self.terms, array
-        )
+        clips, span = [(clip, [LoadedSound(placed)])], (0.0, len(rgb) / frame_rate)
+        work = planning(request, clips, span, lambda: pack, notes, self.terms, array)
         request, (planned,) = yield from map_events(work, lambda e: e if e.is_following else None)
         for note in warnings_of([planned], request, notes):
             warnings.warn(str(note), EditWarning, stacklevel=2)

@@ -6,7 +6,7 @@ The *record* is the ``.recipe.json`` beside the output, from which the edit can 
 import re
 import time
 from collections import deque
-from collections.abc import Generator, Iterable, Iterator, Sequence
+from collections.abc import Generator, Iterable, Iterator
 from contextlib import ExitStack, closing
 from dataclasses import asdict, replace
 from pathlib import Path
@@ -18,7 +18,7 @@ from soundini.base.files import delete_own, file_hash
 from soundini.base.generators import finish
 from soundini.editing.cost import fit_to_memory
 from soundini.editing.edit import FileEdit
-from soundini.editing.inputs import Reading, reading_edit
+from soundini.editing.inputs import Reading, Recall, reading_edit
 from soundini.editing.models import load_models, suffices, weight_hashes
 from soundini.editing.output_sound import WrittenSound, written_sound
 from soundini.editing.request.edit import EditRequest
@@ -33,7 +33,6 @@ from soundini.media.writer import VideoWriter
 from soundini.models.config import SLIM_FILE
 from soundini.models.pack import Pack
 from soundini.sampling.windows.store import WindowStore
-from soundini.sound.track.decided import Decided
 
 if TYPE_CHECKING:
     from soundini.method.terms import UserTerm
@@ -64,13 +63,12 @@ def preparing_edit(
     new_folder: bool = False,
     reading: Reading | None = None,
     terms: tuple[UserTerm, ...] = (),
-    decided: Sequence[Decided | None] = (),
+    recall: Recall | None = None,
 ) -> Generator[MaskMade, None, FileEdit]:
     """Prepare an edit and yield the progress. Stop iterating to cancel.
 
     Args:
         new_folder: whether the folder of the output may be missing, because it is created before the edit runs.
-        decided: for each sound, the classes and regions that a resumed job has stored.
     """
     check_outputs(request, new_folder=new_folder)
 
@@ -78,11 +76,12 @@ def preparing_edit(
         return pack if pack is not None and suffices(pack, request) else load_models(request)
 
     began = time.perf_counter()
-    edit = yield from reading_edit(request, load, reading, terms, decided)
+    edit = yield from reading_edit(request, load, reading, terms, recall)
     edit = replace(edit, reading_seconds=time.perf_counter() - began)
     with on_failure(edit.close):
         passes = tuple(map(fit_to_memory, edit.passes))
-    return replace(edit, passes=passes, request=request.with_recipes([p.recipe for p in passes]))
+    recipes = {pass_.number: pass_.recipe for pass_ in sorted(passes, key=lambda x: x.number)}
+    return replace(edit, passes=passes, request=request.with_recipes([*recipes.values()]))
 
 
 def run_edit(
@@ -99,7 +98,7 @@ def run_edit(
     Yields:
         The events of :func:`soundini.editing.edit.run_passes`, then :class:`soundini.events.FileDone`.
     """
-    request, edit = edit.request, edit.written
+    request = edit.request
     began = time.perf_counter()
     end: EditDone | None = None
     waiting: deque[VideoFrame] = deque()
@@ -191,9 +190,8 @@ def _writer(
         crf=recipe.output.crf,
         preset=recipe.output.x264_preset,
         audio=sound.mode,
-        sound=sound.guide,
+        sound=sound.guides,
         pauses=sound.pauses,
-        delay=sound.delay,
         keeps_codecs=recipe.output.audio == "source",
         tags=position if recipe.output.location else {},
         audio_source=None if edit.info.is_photograph else request.video,

@@ -10,7 +10,8 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from functools import cache
-from typing import TYPE_CHECKING
+from itertools import count, groupby
+from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
@@ -20,7 +21,7 @@ from soundini.editing.edited_frames import find_edited
 from soundini.editing.masks.given import GivenMasks
 from soundini.editing.masks.requested import MaskMaker
 from soundini.editing.passes import Pass, plan_pass, track_of
-from soundini.editing.reach import Reach
+from soundini.editing.reach import Reach, joined, load_reaches
 from soundini.editing.regions import RegionSource, has_world, shows_only_flames
 from soundini.editing.request.edit import SELF, EditRequest, MaskRequest, way_of
 from soundini.editing.request.encoder import with_encoder
@@ -28,12 +29,12 @@ from soundini.editing.request.mattes import parser_device, with_mattes
 from soundini.editing.request.part import FootageKey, key_of
 from soundini.editing.request.paths import keyed_path
 from soundini.editing.request.unread import refuse_unused_settings
-from soundini.editing.sounds import LoadedSound, load_sounds, sound_notes
+from soundini.editing.sounds import LoadedSound, sound_notes
 from soundini.editing.source import open_source
 from soundini.editing.stems import choosing_stems, dividing, has_stems, prepare_for_stems
 from soundini.editing.warnings import timing_warnings
 from soundini.effects.registry import all_effects, find_effect
-from soundini.errors import Message, SoundiniError
+from soundini.errors import MaskError, Message, SoundiniError
 from soundini.events import MaskMade
 from soundini.kit.effect import Effect
 from soundini.media.notes import input_notes
@@ -59,6 +60,7 @@ from soundini.sound.track.decided import Decided
 from soundini.sound.track.deciding import meanings
 from soundini.sound.track.hearing import SoundTrack
 from soundini.sound.track.opening import quiet_opening
+from soundini.sound.track.timeline import Span
 
 if TYPE_CHECKING:
     from soundini.method.terms import UserTerm
@@ -71,10 +73,13 @@ _WITHOUT_TRANSFORMERS = Message(
     'in your clone of soundini, run: pip install ".[objects]"'
 )
 
+Recall = Callable[[int, int], Decided | None]
+"""Returns the classes and regions that a resumed job has stored for a pass, given its index and its number of frames."""
+
 
 @dataclass(frozen=True)
 class Reading:
-    """Options for reading a video, mainly for previews. By default, the edit's :class:`Reach` is read at full size.
+    """Options for reading a video, mainly for previews. By default, each :class:`Reach` of the edit is read at full size.
 
     Args:
         excerpt: the frames to read. Sounds keep the timing that they have in the whole range.
@@ -84,7 +89,7 @@ class Reading:
         is_whole: whether to compute exact masks for all frames up front, including silent ones, so that the edit can be
             replanned with other sounds.
         sounds: the sounds of the frames, if they are loaded already.
-        reads_all: whether to read the frames beyond the edit's reach too.
+        reads_all: whether to read the frames beyond the edit's reaches too.
     """
 
     excerpt: range | None = None
@@ -117,7 +122,7 @@ def reading_edit(
     load: Callable[[], Pack],
     reading: Reading | None = None,
     terms: tuple[UserTerm, ...] = (),
-    decided: Sequence[Decided | None] = (),
+    recall: Recall | None = None,
 ) -> Generator[MaskMade, None, FileEdit]:
     """Read and check the inputs of an edit. Stop iterating to cancel.
 
@@ -134,86 +139,92 @@ def reading_edit(
     load = cache(load)
     with open_source(request) as reader:
         if reading.excerpt is None:
-            reach = Reach.of(request, reader, is_whole=reading.is_whole or reading.reads_all)
+            reaches = Reach.of(request, reader, is_whole=reading.is_whole or reading.reads_all)
         else:
-            reach = replace(Reach.whole(request, reader), frames=reading.excerpt)
-        is_padded = reading.excerpt is None and reach.frames != reach.part
-        clip = clip_of(
-            request, reader, replace(reading, excerpt=reach.frames) if is_padded else reading
-        )
+            reaches = [replace(Reach.whole(request, reader), frames=reading.excerpt)]
+        whole = replace(reaches[0], frames=reaches[0].part)
         is_still = isinstance(reader, Photograph)
         notes = list(reader.notes if is_still else _video_notes(request, reader.info))
-        sounds = reading.sounds or [
-            load_sounds(x, reader, float(reach.began), reach.span) for x in request.per_sound
-        ]
+        sounds = reading.sounds or load_reaches(request, reader, reaches)
         notes += (note for single in request.per_sound for note in sound_notes(single, reader.info))
-        check_names(request, clip)
-        footage = reading.known[reader.info.path, clip.first, clip.stop] = yield from clip.reading()
-        request, passes = yield from planning(
-            request,
-            clip,
-            sounds,
-            load,
-            notes,
-            terms,
-            decided=decided,
-            is_whole=reading.is_whole,
-            is_excerpt=reading.excerpt is not None,
-        )
+        is_padded = reading.excerpt is None and sounds[0].frames != whole.part
+        clips = []
+        for frames, heard in groupby(sounds, lambda sound: sound.frames):
+            clip = clip_of(
+                request, reader, replace(reading, excerpt=frames) if is_padded else reading
+            )
+            if is_padded:
+                clip = replace(clip, origin=whole.part.start)
+            check_names(request, clip)
+            reading.known[reader.info.path, clip.first, clip.stop] = yield from clip.reading()
+            clips.append((clip, [*heard]))
+        footage = clips[0][0].reader.read(FLOW_SIDE)
+        frames, began = footage.frames, Fraction(footage.times[0])
+        times = tuple(Fraction(time) - began for time in footage.times)
         if is_padded:
-            end = reader.end if request.end is None else reach.began + reach.times[-1]
-            reach = replace(reach, times=(*reach.times[:-1], end - reach.began))
-            idle = reach.span[0] - float(reach.began), float(end) - reach.span[1]
-            passes = [replace(pass_, idle_seconds=idle) for pass_ in passes]
-    times = [Fraction(time) for time in footage.times]
+            frames, began, times = whole.part, whole.began, whole.times
+            times = (*times[:-1], reader.end - began) if request.end is None else times
+        span = None if reading.excerpt else (float(began), float(began + times[-1]))
+        try:
+            request, passes = yield from planning(
+                request, clips, span, load, notes, terms, recall=recall, is_whole=reading.is_whole
+            )
+        except MaskError:  # a region may be missing from some of the frames, but not from all
+            if len(clips) == 1:
+                raise
+            reading = replace(reading, sounds=load_reaches(request, reader, [joined(reaches)]))
+            return (yield from reading_edit(request, load, reading, terms, recall))
     encoder = request.recipe.joint.sound_encoder
     return FileEdit(
         request=request,
         pack=load().with_sound_encoder(encoder),
         info=reader.info,
         passes=tuple(passes),
-        times=tuple(time - times[0] for time in times),
-        began=times[0],
+        frames=frames,
+        times=times,
+        began=began,
         spools=tuple(
             spool for pass_ in passes for each in pass_.stems for spool in each.region.spools
         ),
         side=reading.side,
-        reach=reach if is_padded else None,
         notes=tuple(dict.fromkeys(notes)),
     )
 
 
 def planning(
     request: EditRequest,
-    clip: ClipToMask,
-    sounds: Sequence[LoadedSound],
+    clips: Sequence[tuple[ClipToMask, Sequence[LoadedSound]]],
+    span: Span | None,
     load: Callable[[], Pack],
     notes: list[Message],
     terms: tuple[UserTerm, ...] = (),
     array: np.ndarray | None = None,
-    decided: Sequence[Decided | None] = (),
+    recall: Recall | None = None,
     *,
     is_whole: bool = False,
-    is_excerpt: bool = False,
 ) -> Generator[MaskMade, None, tuple[EditRequest, list[Pass]]]:
-    """Choose the mattes, make the masks of each sound, and plan its pass. This serves both files and arrays.
+    """Choose the mattes, make the masks of each sound, and plan its passes. This serves both files and arrays.
 
     Args:
+        clips: the frames of each reach, with the sounds that are heard in them.
+        span: the seconds at which the part begins and ends. A preview has None, as it reads too little for warnings of timing.
         array: masks to use instead of the request's.
-        decided: for each sound, the classes and regions that a resumed job has stored. They are reused.
         is_whole: see :class:`Reading`.
-        is_excerpt: whether only a preview's frames are read, which say too little for warnings of timing.
 
     Returns:
         The request with the mattes and the sound encoder that were chosen, and the passes.
     """
-    decided = decided or [None] * len(sounds)
     # This reference keeps the tracking network loaded for all objects.
     network = load_network(request.recipe.compute.device)
-    footage = yield from clip.reading()
-    tracks = _hear(request, sounds, decided, footage, load)
+    indices, heard = count(), []
+    for clip, sounds in clips:
+        footage = yield from clip.reading()
+        stored = (recall and recall(next(indices), len(footage.frames)) for _ in sounds)
+        heard.append(
+            [_hear(request, *x, footage, load()) for x in zip(sounds, stored, strict=True)]
+        )
     covers_ground = request.recipe.mattes != "quick" and any(
-        map(_covers_ground, request.per_sound, tracks, strict=True)
+        _covers_ground(request.per_sound[x.sound.number], x.track) for each in heard for x in each
     )
     if request.recipe.samples_frames or request.recipe.joint.sound_encoder != "auto":
         request = with_encoder(request, load().sound_encoder)
@@ -224,73 +235,81 @@ def planning(
     def pack() -> Pack:
         return load().with_sound_encoder(request.recipe.joint.sound_encoder)
 
-    is_edited = _edited_frames(request, sounds, tracks, footage, load())
-    if not is_whole:
-        clip.reader.footage = footage.only_where(is_edited)
-    if is_edited.any():
-        if network is None and (covers_ground or _follows_figures(request)):
-            of_mattes.append(_WITHOUT_TRANSFORMERS if lacks_library() else _WITHOUT_SAM)
-        yield from _preparing_mattes(request, clip, tracks, pack, covers_ground=covers_ground)
-
     passes: list[Pass] = []
-    corrections: dict[object, MaskSpool] = {}
-    own_masks = (each.mask for each in (request, *request.also))
-    for single, own_mask, track, sound, stored in zip(
-        request.per_sound, own_masks, tracks, sounds, decided, strict=True
-    ):
-        recipe = single.recipe
-        inherited = [text for text in single.mask.keep if text not in own_mask.keep]
-        outlines = not shows_only_flames(single, pack, track)
-        maker = MaskMaker(
-            clip, recipe, notes, corrections, outlines, recipe.samples_frames and not is_whole
-        )
-        regions = RegionSource(maker, _in_excerpt(single, clip), pack, array, inherited)
-        region = yield from regions.reading(
-            stored.regions if stored else (yield from regions.choosing(track))
-        )
+    for (clip, _), in_clip in zip(clips, heard, strict=True):
         footage = clip.reader.read(FLOW_SIDE)
-        with _naming_sound(single, request):
-            pass_ = plan_pass(pack(), recipe, footage, region, track, sound.driver, terms=terms)
-        if has_stems(recipe):
-            stems = stored.stems if stored else (yield from choosing_stems(pass_, regions))
-            pass_ = yield from dividing(pass_, stems, regions)
-        passes.append(pass_)
-        if not is_excerpt:
-            quiet = (
-                None if sound.driver else quiet_opening(track.aligned, is_own=single.sound == SELF)
+        is_edited = _edited_frames(request, in_clip, footage, load())
+        if not is_whole:
+            clip.reader.footage = footage.only_where(is_edited)
+        if is_edited.any():
+            if network is None and (covers_ground or _follows_figures(request)):
+                of_mattes.append(_WITHOUT_TRANSFORMERS if lacks_library() else _WITHOUT_SAM)
+            yield from _preparing_mattes(request, clip, in_clip, pack, covers_ground=covers_ground)
+        corrections: dict[object, MaskSpool] = {}
+        for sound, track, stored in in_clip:
+            single, own_mask = (
+                request.per_sound[sound.number],
+                (request, *request.also)[sound.number].mask,
             )
-            notes += filter(None, (quiet, *timing_warnings(pass_)))
+            recipe = single.recipe
+            inherited = [text for text in single.mask.keep if text not in own_mask.keep]
+            outlines = not shows_only_flames(single, pack, track)
+            maker = MaskMaker(
+                clip, recipe, notes, corrections, outlines, recipe.samples_frames and not is_whole
+            )
+            regions = RegionSource(
+                maker, single.mask if span else _in_excerpt(single, clip), pack, array, inherited
+            )
+            region = yield from regions.reading(
+                stored.regions if stored else (yield from regions.choosing(track))
+            )
+            footage = clip.reader.read(FLOW_SIDE)
+            with _naming_sound(single, request):
+                pass_ = plan_pass(pack(), recipe, footage, region, track, sound.driver, terms=terms)
+            if has_stems(recipe):
+                stems = stored.stems if stored else (yield from choosing_stems(pass_, regions))
+                pass_ = yield from dividing(pass_, stems, regions)
+            if span:
+                idle = float(footage.times[0]) - span[0], span[1] - float(footage.times[-1])
+                pass_ = replace(pass_, idle_seconds=idle)
+                quiet = (
+                    None
+                    if sound.driver
+                    else quiet_opening(track.aligned, is_own=single.sound == SELF)
+                )
+                notes += filter(None, (quiet, *timing_warnings(pass_)))
+            passes.append(replace(pass_, number=sound.number))
     notes += of_mattes
     del network
     return request, passes
 
 
+class _Heard(NamedTuple):
+    sound: LoadedSound
+    track: SoundTrack
+    stored: Decided | None
+
+
 def _hear(
-    request: EditRequest,
-    sounds: Sequence[LoadedSound],
-    decided: Sequence[Decided | None],
-    footage: Footage,
-    load: Callable[[], Pack],
-) -> list[SoundTrack]:
-    """Classify each sound at every frame, reusing earlier results."""
-    tracks = []
-    for single, sound, stored in zip(request.per_sound, sounds, decided, strict=True):
-        with _naming_sound(single, request):
-            track = track_of(load(), single.recipe, sound.along(footage.times), stored, sound.track)
-        tracks.append(prepare_for_stems(track, single.recipe))
-    return tracks
+    request: EditRequest, sound: LoadedSound, stored: Decided | None, footage: Footage, pack: Pack
+) -> _Heard:
+    """Classify a sound at every frame, reusing earlier results."""
+    single = request.per_sound[sound.number]
+    with _naming_sound(single, request):
+        track = track_of(pack, single.recipe, sound.along(footage.times), stored, sound.track)
+    return _Heard(sound, prepare_for_stems(track, single.recipe), stored)
 
 
 def _edited_frames(
     request: EditRequest,
-    sounds: Sequence[LoadedSound],
-    tracks: Sequence[SoundTrack],
+    heard: Sequence[_Heard],
     footage: Footage,
     pack: Pack,
 ) -> np.ndarray:
     """Return whether any sound may change each frame."""
     is_edited = np.zeros(len(footage.frames), bool)
-    for single, track, sound in zip(request.per_sound, tracks, sounds, strict=True):
+    for sound, track, _ in heard:
+        single = request.per_sound[sound.number]
         with _naming_sound(single, request):
             driver = (
                 sound.driver.along(*frame_midpoints(footage.times))
@@ -304,18 +323,18 @@ def _edited_frames(
 def _preparing_mattes(
     request: EditRequest,
     clip: ClipToMask,
-    tracks: Sequence[SoundTrack],
+    heard: Sequence[_Heard],
     pack: Callable[[], Pack],
     *,
     covers_ground: bool,
 ) -> Generator[MaskMade]:
     """Attach to a clip the matte sources that its sounds need."""
-    pairs = list(zip(request.per_sound, tracks, strict=True))
+    pairs = [(request.per_sound[sound.number], track) for sound, track, _ in heard]
     yield from _refining_mattes(
         request,
         clip,
         with_things=any(effect.spot for pair in pairs for effect in _effects(*pair)),
-        with_boards=covers_ground or any(map(_lies_on_ground, tracks)),
+        with_boards=covers_ground or any(_lies_on_ground(x.track) for x in heard),
         is_world=all(x.mask.whole_frame and has_world(pack, x.recipe, track) for x, track in pairs),
     )
     if covers_ground:
@@ -325,7 +344,7 @@ def _preparing_mattes(
 def _in_excerpt(request: EditRequest, clip: ClipToMask) -> MaskRequest:
     """Return the mask of a request without the tracked keyframes that lie outside an excerpt."""
     mask = request.mask
-    if clip.whole is None or not request.recipe.region.track:
+    if not request.recipe.region.track:
         return mask
     excerpt = (None, *range(clip.first, clip.stop or 0))
     inside = tuple(text for text in mask.paths if keyed_path(text)[0] in excerpt)
@@ -376,6 +395,7 @@ def clip_of(request: EditRequest, video: Video, reading: Reading) -> ClipToMask:
         side=reading.side,
         video=given,
         first=first,
+        origin=first,
         stop=stop,
         whole=None if excerpt is None else part,
         length=max(1, min(ends) - first) if ends else None,

@@ -4,14 +4,14 @@ The *guide* is the mix of the sounds that the user gave for the edit. A *driver*
 strong an effect is. By default, the guide is mixed with the video's own audio.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from fractions import Fraction
 from typing import NamedTuple
 
 import numpy as np
 
-from soundini.editing.edit import FileEdit, PaddedEdit
+from soundini.editing.edit import FileEdit, by_reach
 from soundini.editing.passes import Pass
 from soundini.editing.request.edit import NO_SOUND, SELF, EditRequest
 from soundini.editing.sounds import LENGTH_TOLERANCE_SECONDS, are_one_recording
@@ -37,18 +37,16 @@ class WrittenSound(NamedTuple):
     """The audio of an output video.
 
     Attributes:
-        guide: the sounds of its effects.
+        guides: the sounds of its effects in each reach, by the second of the output at which that begins.
         track: the audio track of the source, or 0 for the default one.
         pauses: if the guide contains a modified copy of the source's audio, the spans in which the original plays, ``[N, 2]``.
-        delay: the second of the output at which the guide begins.
     """
 
     mode: AudioMode
-    guide: Sound | None
+    guides: dict[Fraction, Sound]
     track: int
     pauses: np.ndarray | None = None
     warnings: tuple[Message, ...] = ()
-    delay: Fraction = Fraction(0)
 
 
 def written_sound(edit: FileEdit) -> WrittenSound:
@@ -57,63 +55,66 @@ def written_sound(edit: FileEdit) -> WrittenSound:
     Each recording keeps its level, except that by default it is ducked under speech in the video. The video's own sound is
     included once, and is copied from the source if it is unmodified.
     """
-    if isinstance(edit, PaddedEdit):
-        return _padded(written_sound(edit.inner), edit)
     asked, has_audio = edit.request.recipe.output.audio, edit.info.has_audio
     track = _own_track(edit)
     if asked in ("source", "none"):
-        return WrittenSound("none" if edit.info.is_photograph else asked, None, track)
-    own: list[Sound] = []
-    added: list[tuple[Sound, float]] = []
-    in_place = []
-    for name, aligned, factor in _sounds(edit):
+        return WrittenSound("none" if edit.info.is_photograph else asked, {}, track)
+    sounds = _sounds(edit.request, edit.passes)
+    in_place = next((factor for name, x, factor in sounds if _is_in_place(name, x, track)), None)
+    is_replaced = in_place != 1 and (asked == "guide" or (asked == "mix" and in_place is not None))
+    mode: AudioMode = "mix" if not is_replaced and (has_audio or asked == "mix") else "guide"
+    guides, warnings, muted = {}, (), []
+    for passes in by_reach(edit.passes):
+        own, added = _own_and_added(edit.request, passes, track)
+        if not (own or added):
+            continue
+        first = edit.frames.index(passes[0].cues.frames[0].item())
+        begin, end, talks = edit.times[first], edit.times[first + len(passes[0].cues)], []
+        if mode == "mix" and asked in ("auto", "synthetic"):
+            if own and in_place != 1:
+                muted += [begin, *pauses_of(mixed(own)).ravel() + float(begin), end]
+            try:
+                talks = talk_of(edit.request.video, track, edit.began + begin, edit.began + end)
+            except MediaError:  # a damaged sound that nobody asked for must not stop the edit
+                mode, warnings = "guide", (only_guide(edit.request.video),)
+        # Apply the volume after ducking, or the ducking would undo it.
+        guides[begin] = mixed([*own, *(_scaled(ducked(x, talks), factor) for x, factor in added)])
+    if not guides:
+        return WrittenSound("source" if has_audio else "none", {}, track)
+    pauses = np.array([0, *muted, edit.times[-1]], float).reshape(-1, 2)
+    pauses = pauses[pauses[:, 0] < pauses[:, 1]] if muted else None
+    return WrittenSound(
+        "guide" if edit.info.is_photograph else mode, guides, track, pauses, warnings
+    )
+
+
+def _own_and_added(
+    request: EditRequest, passes: Sequence[Pass], track: int
+) -> tuple[list[Sound], list[tuple[Sound, float]]]:
+    """Return the modified copies of the video's own sound in one reach, and the other sounds with their gains."""
+    own, added, in_place = [], [], 0
+    for name, aligned, factor in _sounds(request, passes):
         if (heard := aligned.as_recorded) is None:
             continue
-        if name == SELF and aligned.config.track == track and _is_unmoved(aligned):
-            in_place.append(factor)
-            if factor == 1 or len(in_place) > 1:
+        if _is_in_place(name, aligned, track):
+            in_place += 1
+            if factor == 1 or in_place > 1:
                 continue
         if name == SELF:
             own.append(_scaled(heard, max(factor, _MIN_GAIN)))
         else:
             added.append((heard, factor))
-    if asked == "synthetic":
-        made = ((_synthetic(pass_), pass_.driver.config) for pass_ in edit.passes)
+    if request.recipe.output.audio == "synthetic":
+        made = ((_synthetic(pass_), pass_.driver.config) for pass_ in passes)
         added += [(sound, config.gain * config.volume) for sound, config in made if sound]
-    if not (own or added):
-        return WrittenSound("source" if has_audio else "none", None, track)
-
-    is_kept = bool(in_place) and in_place[0] == 1
-    is_replaced = not is_kept and (asked == "guide" or (asked == "mix" and bool(in_place)))
-    mode: AudioMode = "mix" if not is_replaced and (has_audio or asked == "mix") else "guide"
-    talks, warnings, pauses = [], (), None
-    if mode == "mix" and asked in ("auto", "synthetic"):
-        pauses = pauses_of(mixed(own)) if own and not is_kept else None
-        try:
-            talks = talk_of(edit.request.video, track, edit.began, edit.began + edit.times[-1])
-        except MediaError:  # a damaged sound that nobody asked for must not stop the edit
-            mode, warnings = "guide", (only_guide(edit.request.video),)
-    # Apply the volume after ducking, or the ducking would undo it.
-    new = [_scaled(ducked(x, talks), factor) for x, factor in added]
-    guide = mixed([*own, *new])
-    return WrittenSound(
-        "guide" if edit.info.is_photograph else mode, guide, track, pauses, warnings
-    )
-
-
-def _padded(sound: WrittenSound, edit: PaddedEdit) -> WrittenSound:
-    """Move the sound of the analysed frames to its place in the output. The guide pauses before and after them."""
-    delay = edit.inner.began - edit.began
-    if sound.pauses is None:
-        return sound._replace(delay=delay)
-    around = np.array([(0, delay), (delay + edit.inner.times[-1], edit.times[-1])], float)
-    pauses = np.vstack([around[around[:, 0] < around[:, 1]], sound.pauses + float(delay)])
-    return sound._replace(delay=delay, pauses=pauses)
+    return own, added
 
 
 def _own_track(edit: FileEdit) -> int:
     """Return the number of the video's audio track that an effect follows, or 0 for the default track."""
-    tracks = (sound.config.track for name, sound, _ in _sounds(edit) if name == SELF)
+    tracks = (
+        sound.config.track for name, sound, _ in _sounds(edit.request, edit.passes) if name == SELF
+    )
     return next(filter(None, tracks), 0)
 
 
@@ -121,16 +122,18 @@ def _scaled(sound: Sound, gain: float) -> Sound:
     return replace(sound, samples=sound.samples * np.float32(gain))
 
 
-def _sounds(edit: FileEdit) -> Iterator[tuple[str, AlignedSound, float]]:
+def _sounds(
+    request: EditRequest, passes: Sequence[Pass]
+) -> Iterator[tuple[str, AlignedSound, float]]:
     """Yield each sound that the user gave, once, with its gain.
 
     A driver keeps its recorded level, unless it is its effect's only sound. It is skipped if the main sound already contains it.
     """
-    requests = edit.request.per_sound
-    pairs = zip(requests, edit.passes, strict=True)
+    requests = request.per_sound
+    pairs = ((requests[pass_.number], pass_) for pass_ in passes)
     given = [(each, pass_) for each, pass_ in pairs if not any(map(each.completes, requests))]
     sounds = [(each.sound, pass_.track.aligned, True) for each, pass_ in given]
-    is_synthetic = edit.request.recipe.output.audio == "synthetic"
+    is_synthetic = request.recipe.output.audio == "synthetic"
     for each, pass_ in given:
         if each.driven_by not in (None, each.sound) and not _is_driver_in_mix(each, pass_):
             plays = [(name, s.config.offset, s.during) for name, s, _ in sounds]
@@ -182,8 +185,10 @@ def _synthetic(pass_: Pass) -> Sound | None:
     return replace(sound, samples=(sound.samples * level).astype(np.float32))
 
 
-def _is_unmoved(sound: AlignedSound) -> bool:
-    """Return whether the video's own sound plays untrimmed and at its original time."""
+def _is_in_place(name: str, sound: AlignedSound, track: int) -> bool:
+    """Return whether a sound is a track of the video, and plays untrimmed and at its original time."""
     config = sound.config
-    is_whole = not (config.begin or config.end or config.loop)
+    is_whole = (
+        name == SELF and config.track == track and not (config.begin or config.end or config.loop)
+    )
     return is_whole and abs(config.offset + sound.began) < SYNC_SECONDS

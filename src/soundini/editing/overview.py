@@ -17,14 +17,14 @@ from soundini.editing.edited_frames import find_edited
 from soundini.editing.inputs import Reading, check_names, clip_of
 from soundini.editing.passes import Pass, track_of
 from soundini.editing.plan import PlannedPassage, predict_plan
-from soundini.editing.reach import Reach
+from soundini.editing.reach import Reach, joined, load_reaches
 from soundini.editing.regions import looks_of, suited_regions
 from soundini.editing.request.edit import EditRequest, is_sampled
 from soundini.editing.request.mattes import with_mattes
 from soundini.editing.request.part import QUICK_FRAMES, is_quick_to_read, part_bounds
 from soundini.editing.request.paths import keyed_path
 from soundini.editing.request.unread import reset_unused_settings
-from soundini.editing.sounds import LoadedSound, load_sounds
+from soundini.editing.sounds import LoadedSound
 from soundini.editing.source import open_source
 from soundini.editing.stems import prepare_for_stems
 from soundini.models.pack import Pack
@@ -57,41 +57,29 @@ class Overview:
     Args:
         edges: start of each frame in seconds of the video, followed by the end of the last frame.
         pixels: the number of pixels in one frame.
-        is_whole: whether these are all frames of the part, and not only the edit's :class:`Reach`.
+        is_whole: whether these are all frames of ``part``, and not only those from the edit's first :class:`Reach` to its last.
         is_quick: whether all frames can be read in a few seconds.
     """
 
     request: EditRequest
+    part: range
     frames: range
     edges: np.ndarray
     pixels: int
     is_quick: bool
-    is_whole: bool = True
+    is_whole: bool
 
     @classmethod
-    def of(cls, request: EditRequest) -> Overview:
+    def of(cls, request: EditRequest, *, is_whole: bool = True) -> Overview:
         with open_source(request) as reader:
             info = reader.info
-            first, stop = part_bounds(reader, request.start, request.end)
-            times = list(islice(reader.times(), first, stop))
-        end = (times[-1] if times else 0) + 1 / info.frame_rate
-        is_quick = info.is_photograph or is_quick_to_read(len(times), info.width, info.height)
-        frames = range(first, first + len(times))
-        return cls(
-            request, frames, np.array([*times, end], float), info.width * info.height, is_quick
-        )
-
-    @classmethod
-    def of_reach(cls, request: EditRequest) -> Overview:
-        """Summarise only the frames that the edit analyses."""
-        with open_source(request) as reader:
-            info, reach = reader.info, Reach.of(request, reader)
+            reach = Reach.whole(request, reader) if is_whole else joined(Reach.of(request, reader))
         times = reach.edges[:-1]
         edges = np.array([*times, times[-1] + 1 / info.frame_rate], float)
-        is_quick = info.is_photograph or is_quick_to_read(
-            len(reach.frames), info.width, info.height
+        is_quick = info.is_photograph or is_quick_to_read(len(times), info.width, info.height)
+        return cls(
+            request, reach.part, reach.frames, edges, info.width * info.height, is_quick, is_whole
         )
-        return cls(request, reach.frames, edges, info.width * info.height, is_quick, is_whole=False)
 
     @staticmethod
     def guess_seconds(request: EditRequest, loaded: Sequence[LoadedSound] = ()) -> float:
@@ -103,11 +91,11 @@ class Overview:
         is_estimable = all(recipe.method in ("soundini", "drawn") for recipe in request.recipes)
         if request.models != SMALL_PACK or request.prior or not (any(is_method) and is_estimable):
             return 0.0
-        overview, default = Overview.of_reach(request), Recipe()
+        overview, default = Overview.of(request, is_whole=False), Recipe()
         rate = len(overview.frames) / float(overview.edges[-1] - overview.edges[0])
         work, per_frame, per_megapixel = _METHOD_SECONDS
         megapixels = overview.pixels / 1e6
-        work += len(Overview.of(request).frames) * CODING_SECONDS * megapixels
+        work += len(overview.part) * CODING_SECONDS * megapixels
         for recipe, strength in compress(
             zip(request.recipes, overview.strengths(loaded), strict=True), is_method
         ):
@@ -131,16 +119,13 @@ class Overview:
         """Load the sounds exactly as the edit of these frames would, so that the edit can reuse them."""
         request = self.request
         with open_source(request) as reader:
-            reach = Reach.of(request, reader, is_whole=self.is_whole)
-            start = float(reach.began)
-            return [load_sounds(single, reader, start, reach.span) for single in request.per_sound]
+            return load_reaches(request, reader, Reach.of(request, reader, is_whole=self.is_whole))
 
-    def sounds(self, loaded: Sequence[LoadedSound] = ()) -> list[tuple[AlignedSound, AlignedSound]]:
-        """Return a pair (sound, sound that drives its strength) for each sound, aligned with the frames."""
-        pairs = ((each.along(self.edges), each.driver) for each in loaded or self.load())
-        return [
-            (x, driver.along(*frame_midpoints(self.edges)) if driver else x) for x, driver in pairs
-        ]
+    def aligned(self, sound: LoadedSound) -> tuple[AlignedSound, AlignedSound]:
+        """Align a sound, and the sound that drives its strength, with the frames for which they were loaded."""
+        edges = self.edges[self.frames.index(sound.frames.start) :][: len(sound.frames) + 1]
+        heard = sound.along(edges)
+        return heard, sound.driver.along(*frame_midpoints(edges)) if sound.driver else heard
 
     def regions(self, pack: Pack) -> tuple[str, ...]:
         """Return the automatic region of the first sound in each frame. This decodes the frames."""
@@ -161,7 +146,7 @@ class Overview:
             zone: the scene classes, such as sky, under the user's region. They break near ties between sound classes.
         """
         request, recipe, reader = with_mattes(self.request, []), self.request.recipe, None
-        sound, driver = self.sounds()[0]
+        sound, driver = self.aligned(self.load()[0])
         track = prepare_for_stems(track_of(pack, recipe, sound), recipe)
         driver = driver if request.driven_by else track.aligned
         if zone and track.table:
@@ -185,12 +170,18 @@ class Overview:
         return look.treatment if blazes(look) else ""
 
     def _hear(self, pack: Pack) -> SoundTrack:
-        return track_of(pack, self.request.recipe, self.sounds()[0][0])
+        return track_of(pack, self.request.recipe, self.aligned(self.load()[0])[0])
 
     def strengths(self, loaded: Sequence[LoadedSound] = ()) -> list[np.ndarray]:
         """Return the strength of each sound at each frame. This needs no models."""
-        drivers = (driver for _, driver in self.sounds(loaded))
-        return [np.maximum(each.strength()[1], minimum_strength(each)) for each in drivers]
+        strengths = np.zeros((len(self.request.recipes), len(self.frames)), np.float32)
+        for sound in loaded or self.load():
+            _, driver = self.aligned(sound)
+            rows = np.subtract(sound.frames, self.frames.start)
+            strengths[sound.number, rows] = np.maximum(
+                driver.strength()[1], minimum_strength(driver)
+            )
+        return [*strengths]
 
     def around(self, shown: range) -> range | None:
         """Return the frames that must be read to preview the frames ``shown``, or None for the whole part.

@@ -89,6 +89,7 @@ class Pass:
         replaces_material: whether the sound is drawn because the requested tiled material cannot show it.
         sparse_mattes: computes the mattes as if the frames were consecutive, for a quick preview that skips frames.
         others: the further stems of the sound, see :mod:`soundini.sound.track.stems`.
+        number: which sound of its request it is, from 0.
         idle_seconds: how long the output lasts before and after the frames of the pass.
     """
 
@@ -108,6 +109,7 @@ class Pass:
     replaces_material: bool = False
     sparse_mattes: MatteSource | None = None
     others: tuple[Pass, ...] = ()
+    number: int = 0
     idle_seconds: tuple[float, float] = (0.0, 0.0)
 
     @property

@@ -36,9 +36,10 @@ class ReplannableEdit:
         ):
             sound = self._load(number, alone)
             track = track_of(pack, alone.recipe, sound.along(before.footage.times))
-            passes.append(
-                plan_pass(pack, alone.recipe, before.footage, before.region, track, sound.driver)
+            planned = plan_pass(
+                pack, alone.recipe, before.footage, before.region, track, sound.driver
             )
+            passes.append(replace(planned, number=number))
         return replace(self._edit, request=request, pack=pack, passes=tuple(passes), spools=())
 
     @staticmethod

@@ -45,11 +45,15 @@ class LoadedSound:
     Args:
         driver: another sound that sets the strength of its effect.
         track: its classification, if that was computed before the video was decoded.
+        number: which sound of its request it is, from 0.
+        frames: the frames of the video for which it was loaded.
     """
 
     placed: PlacedSound
     driver: PlacedSound | None = None
     track: SoundTrack | None = None
+    number: int = 0
+    frames: range = range(0)
 
     def along(self, edges: Sequence[Fraction | float] | np.ndarray) -> AlignedSound:
         """Align the sound with some frames. An earlier alignment is reused if the frames still have the same times.
@@ -165,7 +169,8 @@ def _load(
     named = Message("sound track {track} of {file}", {"track": config.track, "file": path})
     require_audible(sound, named if config.track else path)
     if repeats:
-        return PlacedSound.playing(sound, config, plays, span[1] + MAX_WINDOW_SECONDS)
+        around = span[0] - MAX_WINDOW_SECONDS, span[1] + MAX_WINDOW_SECONDS
+        return PlacedSound.playing(sound, config, plays, around)
     return PlacedSound(sound, config, start, partial(load_sound, path, **used))
 
 

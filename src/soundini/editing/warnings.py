@@ -55,15 +55,14 @@ def warnings_of(
     passes: Sequence[Pass], request: EditRequest, notes: Iterable[Message]
 ) -> tuple[Message, ...]:
     """Return all warnings that are known before an edit runs. Every front end reports this list."""
-    surprising = (
-        x for number, pass_ in enumerate(passes) for x in surprises(pass_, request, number)
-    )
-    silent = (message for pass_ in passes for message in silence_warnings(pass_))
+    surprising = (message for pass_ in passes for message in surprises(pass_, request))
+    silent = (message for pass_ in passes for message in silence_warnings(pass_, passes))
     return tuple(dict.fromkeys((*notes, *surprising, *silent)))
 
 
-def surprises(pass_: Pass, request: EditRequest, number: int) -> Iterator[Message]:
-    """Warn if the pass of sound ``number`` may show something other than was asked for."""
+def surprises(pass_: Pass, request: EditRequest) -> Iterator[Message]:
+    """Warn if a pass may show something other than was asked for."""
+    number = pass_.number
     yield from overruled(request, number)
     if pass_.sampler is not None and number == 0:
         yield from pass_.sampler.pack.substitutes()
@@ -308,11 +307,12 @@ def _unused_by_region(pass_: Pass, mask: MaskRequest) -> Iterator[Message]:
 
 
 def timing_warnings(pass_: Pass) -> Iterator[Message]:
-    """Warn about given times that lie outside the edited range or too close together. The pass must cover the whole range."""
+    """Warn about given times that lie outside the edited range or too close together. The pass must cover a whole reach."""
     cues = pass_.cues
     edges = cues.edges.tolist()
     frames = range(cues.frames[0], cues.frames[-1] + 1)
-    part = {"begin": float(edges[0]), "end": float(edges[-1])}
+    before, after = pass_.idle_seconds
+    part = {"begin": edges[0] - before, "end": edges[-1] + after}
     points = [each for each in parse_place(pass_.recipe.effect.place) if each.moment is not None]
     if any(not 0 <= point.frame_in(frames, edges) < len(frames) for point in points):
         yield Message(
@@ -350,7 +350,7 @@ def timing_warnings(pass_: Pass) -> Iterator[Message]:
             },
         )
     inside = np.count_nonzero((given > -SAME_TIME) & (given < pass_.driver.duration))
-    if inside < len(given):
+    if ((given <= -before - SAME_TIME) | (given >= pass_.driver.duration + after)).any():
         yield Message(
             "{option}: times outside the edited part, {begin:.1f} to {end:.1f} s of the video, are left out",
             {"option": Option("sound.times"), **part},
@@ -390,8 +390,11 @@ def _is_out_of_sync(pass_: Pass, times: np.ndarray) -> bool:
     )
 
 
-def silence_warnings(pass_: Pass) -> Iterator[Message]:
-    """Warn if the sound ends early, or explain why no frame is edited."""
+def silence_warnings(pass_: Pass, passes: Sequence[Pass]) -> Iterator[Message]:
+    """Warn if the sound ends early, or explain why no frame is edited. Among ``passes``, the sound may have several."""
+    shown = [x for x in passes if x.number == pass_.number and x.edited_frames]
+    if shown and pass_ not in (shown if pass_.recipe.sound.during else shown[-1:]):
+        return
     frames = pass_.cues.frames
     covered = frames[[box is not None for box in pass_.region.bounds]].tolist()
     audible = frames[np.flatnonzero(pass_.cues.strength)].tolist()

@@ -86,7 +86,10 @@ def choose_ways(
     elif "paper" in ways:
         return request
     sounds = _hear(request, ways) if hears and None in ways else []
-    heard = [passages(x.track) if x.track else [] for x in sounds] or [[] for _ in ways]
+    heard = [
+        [each for x in sounds if x.number == number and x.track for each in passages(x.track)]
+        for number in range(len(ways))
+    ]
     named = [
         single for single, way in zip(request.per_sound, ways, strict=True) if way == "material"
     ]
@@ -213,12 +216,15 @@ def _depends_on_sound(single: EditRequest) -> bool:
 
 def _hear(request: EditRequest, ways: Sequence[Way | None]) -> list[LoadedSound]:
     """Load all sounds, and classify those whose way is still undecided."""
-    overview, listener = Overview.of_reach(request), load_listener(EMBEDDED, request.listener)
+    overview, listener = (
+        Overview.of(request, is_whole=False),
+        load_listener(EMBEDDED, request.listener),
+    )
     sounds = overview.load()
-    for number, recipe in enumerate(request.recipes):
-        if ways[number] is None:
-            track = listen(sounds[number].along(overview.edges), listener, recipe.sound.heard_as)
-            sounds[number] = replace(sounds[number], track=track)
+    for index, sound in enumerate(sounds):
+        if ways[sound.number] is None:
+            said = request.recipes[sound.number].sound.heard_as
+            sounds[index] = replace(sound, track=listen(overview.aligned(sound)[0], listener, said))
     return sounds
 
 

@@ -5,7 +5,7 @@ packet if possible. Otherwise it is decoded, mixed with the guide, limited so th
 """
 
 import io
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from fractions import Fraction
 from itertools import chain, islice, pairwise
@@ -36,6 +36,8 @@ from soundini.media.pyav import as_fraction, packets_of
 from soundini.media.sound import Sound, padded, resample
 
 AudioMode = Literal["none", "guide", "source", "mix"]
+Guides = Mapping[Fraction, Sound]
+"""The pieces of a guide, by the second of the output at which each begins."""
 
 AAC_OPTIONS = {"flags": "+bitexact", "aac_coder": "fast"}
 """FFmpeg's other AAC coders can loop forever at a click, or at a tone after silence."""
@@ -65,7 +67,6 @@ class OutputSound:
         resources: owns the opened files, and closes them when the output is finished or abandoned.
         start: the time of the source, in seconds, that plays at 0 in the output.
         end: the time of the source at which its sound is cut, or None.
-        delay: the time of the output at which the guide begins.
 
     Attributes:
         warnings: differences from what was requested, in one line each.
@@ -77,26 +78,27 @@ class OutputSound:
         resources: ExitStack,
         start: Fraction,
         end: Fraction | None,
-        delay: Fraction,
     ) -> None:
         self.warnings: list[Message] = []
         self._output = output
         self._resources = resources
         self._start = start
         self._end = end
-        self._delay = delay
         self._tracks: list[_CopiedTrack | _EncodedTrack] = []
 
-    def add_guide(self, guide: Sound) -> None:
-        rate, channels = _aac_rate(guide.sample_rate), len(guide.samples)
-        blocks = limited(self._with_guide(iter(()), _samples_at(guide, rate, channels), rate), rate)
+    def add_guide(self, guide: Guides) -> None:
+        rate = _aac_rate(max(piece.sample_rate for piece in guide.values()))
+        channels = max(len(piece.samples) for piece in guide.values())
+        blocks = limited(
+            self._with_guide(iter(()), guide, _guide_at(guide, rate, channels), rate), rate
+        )
         self._tracks.append(_EncodedTrack(self._output, blocks, rate, channels, {}))
 
     def add_source(
         self,
         path: Path,
         track: int,
-        guide: Sound | None,
+        guide: Guides | None,
         pauses: np.ndarray | None,
         keeps_codecs: bool,
     ) -> None:
@@ -148,7 +150,7 @@ class OutputSound:
         path: Path,
         index: int,
         keeps_codecs: bool,
-        guide: Sound | None = None,
+        guide: Guides | None = None,
         pauses: np.ndarray | None = None,
     ) -> bool:
         """Copy or encode one track of the source, counted from 0. Return False if its codec is unknown."""
@@ -178,37 +180,40 @@ class OutputSound:
             self.warnings.append(mixed_down)
         runs = runs or [(context.sample_rate, min(2, context.channels))]
         container.close()  # the index of a long file takes memory
-        if guide is not None:
-            runs.append((guide.sample_rate, len(guide.samples)))
+        runs += [(piece.sample_rate, len(piece.samples)) for piece in (guide or {}).values()]
         rate = _aac_rate(max(rate for rate, _ in runs))
         channels = max(channels for _, channels in runs)
         blocks = decode(path, index + 1, self._start, self._end)
         self._resources.callback(blocks.close)
         samples = join_blocks(blocks, self._start, self._end, rate, channels)
-        is_added = None
-        if guide is not None:
+        added = _guide_at(guide or {}, rate, channels)
+        if guide:
             if pauses is not None:
                 samples = _mute_outside(samples, pauses, rate)
-            added = _samples_at(guide, rate, channels)
-            samples, is_added = self._with_guide(samples, added, rate), np.asarray(added.any(0))
+            samples = self._with_guide(samples, guide, added, rate)
         if is_mixed_down:  # the sum of the channels can pass full scale anywhere
             samples = limited(samples, rate)
-        elif is_added is not None:
-            samples = limited(samples, rate, is_added, round(self._delay * rate))
+        elif guide:
+            samples = limited(samples, rate, lambda *block: added(*block).any())
         self._tracks.append(_EncodedTrack(self._output, samples, rate, channels, tags))
         return True
 
     def _with_guide(
-        self, blocks: Iterator[np.ndarray], added: np.ndarray, rate: int
+        self,
+        blocks: Iterator[np.ndarray],
+        guide: Guides,
+        added: Callable[[int, int], np.ndarray],
+        rate: int,
     ) -> Iterator[np.ndarray]:
-        """Add the guide's samples to a stream of blocks. Silence follows the longer of the two, up to the end of the output."""
-        guide, at = Sound(added, rate), -round(self._delay * rate)
-        stop = max(added.shape[1], at + round(((self._end or 0) - self._start) * rate))
+        """Add the guide's samples to a stream of blocks, and go on with them after the last, up to the end of the output."""
+        at = 0
         for block in blocks:
-            yield block + padded(guide, at, block.shape[1])
+            yield block + added(at, block.shape[1])
             at += block.shape[1]
+        ends = (time + Fraction(piece.duration) for time, piece in guide.items())
+        stop = round(max((self._end or 0) - self._start, *ends) * rate)
         for first in range(at, stop, _BLOCK_SAMPLES):
-            yield padded(guide, first, min(_BLOCK_SAMPLES, stop - first))
+            yield added(first, min(_BLOCK_SAMPLES, stop - first))
 
 
 def only_guide(source: Path) -> Message:
@@ -379,10 +384,19 @@ def mixed(sounds: Sequence[Sound]) -> Sound:
     return Sound(total, rate)
 
 
-def _samples_at(sound: Sound, rate: int, channels: int) -> np.ndarray:
-    """Return a sound's samples at another rate. Mono is repeated if two channels are wanted."""
-    samples = resample(sound, rate).samples
-    return np.ascontiguousarray(np.broadcast_to(samples, (channels, samples.shape[1])))
+def _guide_at(guide: Guides, rate: int, channels: int) -> Callable[[int, int], np.ndarray]:
+    """Return a function that gives a number of the guide's samples from some sample on. Mono is repeated in two channels."""
+    pieces = {round(time * rate): resample(piece, rate) for time, piece in guide.items()}
+
+    def samples(first: int, count: int) -> np.ndarray:
+        near = (
+            padded(piece, first - at, count)
+            for at, piece in pieces.items()
+            if -count < first - at < piece.samples.shape[1]
+        )
+        return sum(near, np.zeros((channels, count), np.float32))
+
+    return samples
 
 
 def _split(samples: np.ndarray) -> Iterator[np.ndarray]:
@@ -405,19 +419,19 @@ def _mute_outside(
 
 
 def limited(
-    blocks: Iterator[np.ndarray], rate: int, is_added: np.ndarray | None = None, first: int = 0
+    blocks: Iterator[np.ndarray], rate: int, is_added: Callable[[int, int], object] | None = None
 ) -> Iterator[np.ndarray]:
     """Apply a look-ahead limiter: the gain falls during the block before a peak, and recovers slowly after it.
 
     Args:
-        is_added: for each sample from ``first`` on, whether the guide was added to it. Blocks without the guide are not limited.
+        is_added: tells whether the guide was added to a block, given its first sample and its length. Others are not limited.
     """
 
     def with_max_gains() -> Iterator[tuple[np.ndarray, float]]:
-        end = -first
+        end = 0
         for block, peak in _with_peaks(blocks, rate):
             begin, end = end, end + block.shape[1]
-            is_limited = is_added is None or is_added[max(0, begin) : max(0, end)].any()
+            is_limited = is_added is None or is_added(begin, end - begin)
             yield block, _CEILING / max(_CEILING, peak) if is_limited else 1.0
 
     gain = 1.0

@@ -26,7 +26,7 @@ from av.video.stream import VideoStream
 from soundini.base.files import PartialFile, check_output, writing
 from soundini.errors import MediaError, on_failure
 from soundini.media.color import COMMON_PIXEL_FORMAT, PLANAR_RGB, ColorConverter, ColorTags
-from soundini.media.output_sound import AudioMode, OutputSound, chapters_between
+from soundini.media.output_sound import AudioMode, Guides, OutputSound, chapters_between
 from soundini.media.pyav import Filters
 from soundini.media.sound import Sound
 from soundini.media.spherical import spherical_title, turn_title_into_flag
@@ -62,7 +62,7 @@ class VideoWriter:
         preset: x264's trade of time for size, ``ultrafast`` to ``veryslow``.
         audio: ``guide`` writes ``sound``, ``source`` writes all tracks of ``audio_source``, and ``mix`` also mixes ``sound`` into
             the first of them.
-        sound: The sound that the edit follows. Its first sample plays at second ``delay`` of the output.
+        sound: The sound that the edit follows. It may be given in pieces, by the second at which each begins.
         audio_source: A file with sound. Its chapters, its subtitles and its 360-degree flag are kept too.
         track: The track of ``audio_source`` that comes first, from 1; 0 for the default one, or the first that is audible.
         start: The second of the source that the output begins with, for its sound, chapters, subtitles and timecode.
@@ -92,7 +92,7 @@ class VideoWriter:
         crf: int = 18,
         preset: str = "medium",
         audio: AudioMode = "none",
-        sound: Sound | None = None,
+        sound: Sound | Guides | None = None,
         audio_source: str | Path | None = None,
         track: int = 0,
         start: Fraction = Fraction(0),
@@ -102,7 +102,6 @@ class VideoWriter:
         pauses: np.ndarray | None = None,
         keeps_codecs: bool = False,
         tags: Mapping[str, str] | None = None,
-        delay: Fraction = Fraction(0),
     ) -> None:
         source = None if audio_source is None else Path(audio_source)
         self.path = check_output(path, [source] if source else [])
@@ -146,8 +145,9 @@ class VideoWriter:
                 self._stream.metadata["title"] = self._spherical
             if source is not None:
                 self._container.set_chapters(chapters_between(source, start, end))
-            self._sound = OutputSound(self._container, self._resources, start, end, delay)
-            guide = sound if audio in ("guide", "mix") else None
+            self._sound = OutputSound(self._container, self._resources, start, end)
+            sound = {Fraction(0): sound} if isinstance(sound, Sound) else sound
+            guide = sound if sound and audio in ("guide", "mix") else None
             if source is not None and audio in ("source", "mix"):
                 self._sound.add_source(source, track, guide, pauses, keeps_codecs)
             elif guide is not None:

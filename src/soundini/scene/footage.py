@@ -94,13 +94,15 @@ class Footage:
         is_short = self.times[-1] - self.times[0] <= _SHORT_CLIP_SECONDS
         flags = np.split(is_edited, self.camera.cuts)
         shots = zip(self.camera.shots, flags, strict=True)
-        return self._with([shot.only_where(rows, keeps_copies=is_short) for shot, rows in shots])
+        return self.with_shots(
+            [shot.only_where(rows, keeps_copies=is_short) for shot, rows in shots]
+        )
 
     def in_pieces(self) -> Footage:
         """Return the footage with a cut wherever an edit begins or ends."""
-        return self._with([piece for shot in self.camera.shots for piece in shot.pieces()])
+        return self.with_shots([piece for shot in self.camera.shots for piece in shot.pieces()])
 
-    def _with(self, shots: list[ShotFootage]) -> Footage:
+    def with_shots(self, shots: list[ShotFootage]) -> Footage:
         return replace(self, camera=CameraPath.of(shots, self.camera.pixel_aspect))
 
 
@@ -337,7 +339,7 @@ def _run_key(frame: tuple[int, tuple[FrameInfo, np.ndarray]]) -> tuple[int, bool
 
 
 def _clear_frames(frames: Iterable[tuple[FrameInfo, np.ndarray]]) -> Iterator[np.ndarray]:
-    """Yield each frame without its fade. What is hidden in it is taken from the frame before in its shot, or else from the next."""
+    """Yield each frame without its fade. What is hidden comes from the frame before in its shot, or else from the next."""
 
     def cleared(scene: np.ndarray, frame: tuple[FrameInfo, np.ndarray]) -> np.ndarray:
         frame_info, image = frame
@@ -348,17 +350,15 @@ def _clear_frames(frames: Iterable[tuple[FrameInfo, np.ndarray]]) -> Iterator[np
         return np.where(frame_info.edge.weights(image.shape)[..., None] < 1, scene, image)
 
     for _, shot in groupby(frames, lambda frame: frame[0].shot):
-        leading = []
+        scene, leading = None, []
         for frame in shot:
-            if frame[0].is_hidden:
+            if scene is None and frame[0].is_hidden:
                 leading.append(frame)
                 continue
-            scene = cleared(frame[1], frame)
-            yield from [*accumulate(leading[::-1], cleared, initial=scene)][:0:-1]
-            yield from accumulate(shot, cleared, initial=scene)
-            break
-        else:
-            yield from (frame_info.stage.unfaded(image) for frame_info, image in leading)
+            scene = cleared(frame[1] if scene is None else scene, frame)
+            yield from [*accumulate(leading[::-1], cleared, initial=scene)][::-1]
+            leading.clear()
+        yield from (frame_info.stage.unfaded(image) for frame_info, image in leading)
 
 
 class _ParsedFrame(NamedTuple):

@@ -116,9 +116,21 @@ class ShotFootage:
     def pieces(self) -> list[ShotFootage]:
         """Cut the shot wherever an edit begins or ends."""
         ends = {0, len(self), *(end for run in self.idle for end in (run.start, run.stop))}
-        return [self._piece(*span) for span in pairwise(sorted(ends))] if self.idle else [self]
+        return [self.piece(*span) for span in pairwise(sorted(ends))] if self.idle else [self]
 
-    def _piece(self, first: int, stop: int) -> ShotFootage:
+    def followed_by(self, later: ShotFootage) -> ShotFootage:
+        """Join two pieces of a shot. The camera's path is lost."""
+        count = len(self)
+        return replace(
+            later if later.copies else self,
+            first=self.first,
+            matches=[Match(Motion(), 1.0)] * (count + len(later) - 1),
+            **{x: np.concatenate([getattr(self, x), getattr(later, x)]) for x in BY_FRAME},
+            copies={**self.copies, **{count + n: copy for n, copy in later.copies.items()}},
+            idle=[*self.idle, *(range(count + x.start, count + x.stop) for x in later.idle)],
+        )
+
+    def piece(self, first: int, stop: int) -> ShotFootage:
         return replace(
             self,
             first=self.first + first,

@@ -8,7 +8,6 @@ import time
 from collections.abc import Generator, Iterator, Sequence
 from contextlib import closing, suppress
 from dataclasses import replace
-from itertools import compress
 from pathlib import Path
 
 import numpy as np
@@ -99,9 +98,6 @@ def preparing_excerpt(
     except UnheardError:
         raise _unheard() from None
     first = edit.frames[0]
-    if shown[0] < first or shown[-1] > edit.frames[-1]:  # beyond the edit's reach
-        edit.close()
-        raise _unheard()
     excerpt = edit.cut(range(shown.start - first, shown.stop - first))
     if any(x.edited_frames for x in excerpt.passes):
         return excerpt
@@ -116,7 +112,7 @@ def _with_source(edit: FileEdit, work: Generator[JobEvent], folder: Path) -> Gen
     with closing(work):
         for event in _with_previews(edit, work):
             if isinstance(event, FileDone):
-                _write_source(edit.written, folder / SOURCE)
+                _write_source(edit, folder / SOURCE)
                 write_playable_result(edit.request.output)
             yield event
 
@@ -126,9 +122,8 @@ def _with_previews(edit: FileEdit, events: Iterator[JobEvent]) -> Iterator[JobEv
 
     Finished frames that were sampled are passed on too, so that the page can play them before the job ends.
     """
-    frames, composite, next_due, window = edit.written.frames, None, 0.0, None
+    frames, composite, next_due, window = edit.frames, None, 0.0, None
     is_playable = (sound_presence(edit) > 0) & any(x.recipe.samples_frames for x in edit.passes)
-    is_playable = np.isin(frames, [*compress(edit.frames, is_playable)])
     for event in events:
         if isinstance(event, StepDone) and event.in_scene:
             if composite is None or time.monotonic() >= next_due:
@@ -158,13 +153,14 @@ def _as_step(event: FrameDone, frames: Sequence[int]) -> Iterator[JobEvent]:
 
 def _position_of(edit: FileEdit, number: int) -> PreviewPosition:
     """Return which frame a window's previews show, and their position in it."""
-    sampler, index = [(x.sampler, i) for x in edit.stems for i in range(x.windows)][number]
+    stem, index = [(x, i) for x in edit.stems for i in range(x.windows)][number]
+    sampler = stem.sampler
     assert sampler is not None
     box, rows = sampler.plan[index].window.box, sampler.plan[index].rows
     assert box is not None
     width, height = edit.info.width, edit.info.height
     shares = box.x / width, box.y / height, box.width / width, box.height / height
-    return PreviewPosition(edit.frames[rows[len(rows) // 2]], shares)
+    return PreviewPosition(int(stem.cues.frames[rows[len(rows) // 2]]), shares)
 
 
 def _write_source(edit: FileEdit, path: Path) -> None:

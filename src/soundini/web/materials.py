@@ -58,8 +58,8 @@ def _no_material() -> ConfigError:
 def with_materials(edit: FileEdit, materials: Materials) -> FileEdit:
     """Return a copy of an edit that paints the stored materials instead of sampling them."""
     passes = list(edit.passes)
-    for number, path in enumerate(materials):
-        sound_pass = passes[number]
+    for number, sound_pass in enumerate(edit.passes):
+        path = materials[sound_pass.number] if materials else None
         if path is None or sound_pass.sampler is None or sound_pass.painting is None:
             continue
         if path.parent == FOLDER:  # a ready material that was planned as a sampled one

@@ -21,13 +21,15 @@ from soundini.events import EditDone, EditEvent, FrameDone, MaskMade
 from soundini.media.video import Video
 from soundini.models.config import EMBEDDED
 from soundini.sampling.windows.store import WindowStore
+from soundini.scene.footage import frame_midpoints
 from soundini.sound.track.timeline import presence
 from soundini.web.form import update_sounds
 
 
 def sound_presence(edit: FileEdit) -> np.ndarray:
     """Return 1 for each frame within the ``during`` of any sound, and 0 for the others, with a fade at the end."""
-    return np.max([presence(x.driver.during, x.driver.times, 0) for x in edit.passes], 0)
+    times, _ = frame_midpoints([edit.began + time for time in edit.times])
+    return np.max([presence(x.driver.during, times - x.driver.began, 0) for x in edit.passes], 0)
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)

@@ -66,7 +66,7 @@ def analyse_sound(edit: ResolvedForm, listener: Listener | None) -> Heard:
         plays = plays_of(
             config, span[0], lambda n: n / frame_rate, lambda: loudest, own=is_videos_own
         )
-        placed = PlacedSound.playing(sound, config, plays, span[1])
+        placed = PlacedSound.playing(sound, config, plays, span)
         seconds = span[1] - span[0]
         times = (np.arange(_ENVELOPE_POINTS) + 0.5) * seconds / _ENVELOPE_POINTS
         along = placed.along(span[0] + times, span)

@@ -175,7 +175,7 @@ class RowChecker:
         with closing(finish(preparing)) as edit:
             planned = (n for n, sound_pass in enumerate(edit.passes) if sound_pass.follows_plan)
             return Forecast(
-                frames=len(edit.written.frames),
+                frames=len(edit.frames),
                 mattes=edit.request.recipe.mattes,
                 seconds=Overview.guess_seconds(request),
                 plan=tuple(line for n in planned for line in edit.plan_lines(n)),

@@ -9,6 +9,7 @@ from collections.abc import Generator
 from contextlib import closing, suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 
 from filelock import FileLock
@@ -233,14 +234,17 @@ class Job:
             layer = request.layer if request.has_film else output.absolute()
             request = request.model_copy(update={"output": output.absolute(), "layer": layer})
         self._refuse_changes(changed_names(inputs, hash_inputs(request)))
-        numbers = range(len(request.per_sound))
-        decided = [read_decided(self.folder / WINDOWS, n, record.frames) for n in numbers]
+        recall = partial(read_decided, self.folder / WINDOWS)
         as_recorded = keeping_silence(request) if played_silence(record.versions) else request
         reading = Reading(reads_all=record.frames == len(Overview.of(request).frames))
-        edit = yield from preparing_edit(as_recorded, pack, reading=reading, decided=decided)
+        edit = yield from preparing_edit(as_recorded, pack, reading=reading, recall=recall)
         notes = [*moves.notes, *edit.notes, *dropped_notes(record.dropped)]
         with on_failure(edit.close):
+            if record.versions and record.frames != edit.analysed:  # its windows have other frames
+                self._restart_as(request)
+                record = self.record
             if record.versions:
+                decided = (recall(n, len(x.cues)) for n, x in enumerate(edit.passes))
                 weights = weight_hashes(edit.pack, *edit.request.recipes)
                 notes += self._check_weights(edit.pack, weights, has_stored_classes=all(decided))
                 notes += _report_updates(record.versions, edit.versions)

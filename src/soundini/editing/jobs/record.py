@@ -124,7 +124,7 @@ def record_fields(edit: FileEdit) -> dict[str, Any]:
         "weights": weight_hashes(edit.pack, *edit.request.recipes),
         "versions": edit.versions,
         "plugins": edit.plugins,
-        "frames": len(edit.frames),
+        "frames": edit.analysed,
         "windows": sum(stem.windows for stem in edit.stems),
         "steps": edit.steps,
     }

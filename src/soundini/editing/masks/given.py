@@ -3,6 +3,7 @@
 A *correction* is a mask of something that the user keeps or adds.
 """
 
+from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Collection, Generator, Iterator, Mapping
 from dataclasses import dataclass
 from itertools import repeat
@@ -73,7 +74,7 @@ class GivenMasks:
                     )
                 )
             if masks.still is not None and (frame is not None or len(files) == 1):
-                stills[self.clip.first if frame is None else frame] = masks.still
+                stills[self.clip.origin if frame is None else frame] = masks.still
             elif frame is None and len(files) == 1:
                 return (yield from self._from_sequence(masks))
             else:
@@ -104,7 +105,7 @@ class GivenMasks:
                     },
                 )
             )
-        return self._from_stills({self.clip.first: mask})
+        return self._from_stills({self.clip.origin: mask})
 
     def of_array(self, given: np.ndarray) -> Making:
         if not (given.any() or self.region.invert):
@@ -127,14 +128,17 @@ class GivenMasks:
     def _from_sequence(self, masks: Masks) -> Making:
         """Read one mask per frame from a video or a folder. Gaps in a folder are filled by tracking."""
         clip = self.clip
-        part = range((clip.length or 0) if clip.video is None else len(clip.video))[
-            clip.first : clip.stop
-        ]
+        frames = range((clip.length or 0) if clip.video is None else len(clip.video))
+        part, whole = (
+            frames[clip.first : clip.stop],
+            frames[clip.origin : (clip.whole or (0, clip.stop))[1]],
+        )
         gaps = [frame for frame in part if masks.files and frame not in masks.files]
         if not gaps:  # frames come first in zip, so no mask is read past their end
             pairs = zip(clip.each_frame(), masks.frames(clip.first), strict=False)
             return (mask for _, mask in pairs)
-        present = masks.files.keys() & set(part)
+        known = [frame for frame in sorted(masks.files) if frame in whole]
+        present = known[max(0, bisect_right(known, part[0]) - 1) : bisect_left(known, part[-1]) + 1]
         if not self.region.track or not present:
             raise masks.lacking(gaps, lacks_all=not present)
         self.notes.append(
@@ -193,7 +197,8 @@ class GivenMasks:
         masks = track_masks(keyframes, lambda n: self.clip.fit(mask_at(n)), scenes, frames[0])
         colours = {}
         for frame, mask, scene in zip(frames, masks, reader.scenes(FLOW_SIDE, rows), strict=True):
-            colours[frame] = _histogram(mask, scene)
+            if frame in edited or frame in keyframes:
+                colours[frame] = _histogram(mask, scene)
             if frame in edited:
                 yield mask
         painted = np.array([colours[frame] for frame in keyframes])

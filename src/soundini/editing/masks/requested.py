@@ -226,6 +226,8 @@ class MaskMaker:
             masks = given.held({clip.first: np.ones(clip.frame_size, np.float32)})
         if files and all(read.is_exported for _, read in files):
             region = _drop_preset_feather(region)
+        if clip.origin < clip.first and (region.track or request.object) and not region.invert:
+            masks = _not_lost(masks, clip.first)
         return refine_masks(
             self._fitted(masks),
             edge_settings(request, region),
@@ -250,7 +252,7 @@ class MaskMaker:
                 self.notes,
                 during=self.recipe.sound.during,
                 option=option,
-                part=footage.frames,
+                part=range(max(clip.origin, longer.first), footage.frames.stop),
                 is_rough=clip.is_rough,
             )
             masks = objects.masks(clip.pictures(), clip.first - longer.first)
@@ -275,6 +277,20 @@ class MaskMaker:
             if mask is not before:
                 before, fitted = mask, self.clip.fit(mask)
             yield fitted
+
+
+def _not_lost(masks: Iterable[np.ndarray], first: int) -> Iterator[np.ndarray]:
+    """Pass on the masks that were followed from earlier frames, and raise an error if all are empty."""
+    is_seen = False
+    for mask in masks:
+        is_seen = is_seen or bool(mask.any())
+        yield mask
+    if not is_seen:
+        raise MaskError(
+            "the object or the tracked mask is not seen from frame {frame} on, where the sound is near; "
+            "mark it again there",
+            frame=first,
+        )
 
 
 def _unite(mattes: Sequence[MaskSpool]) -> MaskSpool | None:

@@ -22,7 +22,6 @@ _PICTURE_NAME = re.compile(
 
 def refuse_unused_settings(request: EditRequest) -> None:
     """Raise a :class:`ConfigError` for a changed setting that no sound of an edit reads. Later sounds inherit from the first."""
-    refuse_pictures_as_text(request)
     for single in request.per_sound:
         if unread := _unread(single, request):
             way = way_of(single.recipe, single.models)

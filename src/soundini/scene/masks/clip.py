@@ -2,7 +2,7 @@
 
 from collections.abc import Generator, Iterator, Sequence
 from dataclasses import dataclass, replace
-from itertools import repeat
+from itertools import chain, repeat
 
 import numpy as np
 
@@ -14,10 +14,13 @@ from soundini.events import MaskMade
 from soundini.media.video import Video
 from soundini.scene.footage import Footage, FootageReader, footage_reader
 from soundini.scene.objects.outlined import outline_ground
+from soundini.scene.shot import ShotFootage
 from soundini.scene.tracking import FLOW_SIDE
 
 _REPORTED_FRAMES = 50
 """Interval in frames between progress events while the video is being analysed."""
+_BLOCK_FRAMES, _OVERLAP_FRAMES = 1000, 100
+"""The way to a mark is analysed in blocks, each with enough frames on both sides to find a dissolve at its end."""
 
 
 class NothingFoundError(MaskError):
@@ -37,6 +40,7 @@ class ClipToMask:
         first: number of the first frame.
         stop: one past the last, or None for the end of the video.
         whole: ``first`` and ``stop`` of the edited part, if the frames are an excerpt of it.
+        origin: number of the frame to which marks and masks without a time belong.
         length: the number of frames, if that is known before they are read.
         is_rough: whether to skip SAM and use quick mattes, regardless of the settings.
     """
@@ -48,6 +52,7 @@ class ClipToMask:
     side: int | None = None
     video: Video | None = None
     first: int = 0
+    origin: int = 0
     stop: int | None = None
     whole: tuple[int, int | None] | None = None
     length: int | None = None
@@ -74,20 +79,45 @@ class ClipToMask:
         return self.reader.read(FLOW_SIDE)
 
     def extend_to_marks(self, marks: Sequence[Point]) -> Generator[MaskMade, None, ClipToMask]:
-        """Return a longer clip that includes every frame in which the user has marked an object, and read it."""
+        """Return a longer clip that includes every frame in which the user has marked an object.
+
+        The added frames count as unedited, and only their cuts, fades and flashes are kept, so that memory hardly grows.
+        """
         footage, video = (yield from self.reading()), self.video
-        timed = [mark for mark in marks if mark.moment is not None]
-        rows = (mark.frame_in(footage.frames, footage.times) for mark in timed)
+        marks = [Point(0, 0, self.origin) if x.moment is None else x for x in marks]
+        rows = (mark.frame_in(footage.frames, footage.times) for mark in marks)
         if video is None or footage.is_still or all(0 <= row < len(footage.frames) for row in rows):
             return self
-        frames, edges = range(len(video)), [*video.times(), video.end]
-        marked = (mark.frame_in(frames, edges) for mark in timed)
+        frames, edges = range(len(video)), np.fromiter(chain(video.times(), [video.end]), float)
+        marked = (mark.frame_in(frames, edges.tolist()) for mark in marks)
         needed = [footage.frames[0], footage.frames[-1], *(n for n in marked if n in frames)]
         first, stop = min(needed), max(needed) + 1
-        reader = footage_reader(video.info, first, stop, self.models)
-        longer = replace(self, reader=reader, first=first, stop=stop, length=stop - first)
-        yield from longer.reading()
-        return longer
+        pieces = [replace(x, first=self.first + x.first) for x in footage.camera.shots]
+        cuts = {x.first for x in pieces[1:]}
+        for way in (range(first, self.first), range(footage.frames.stop, stop)):
+            for start in way[::_BLOCK_FRAMES]:
+                end = min(start + _BLOCK_FRAMES, way.stop)
+                around = max(first, start - _OVERLAP_FRAMES), min(stop, end + _OVERLAP_FRAMES)
+                reader = footage_reader(video.info, *around, self.models)
+                for shot in (yield from replace(self, reader=reader).reading()).camera.shots:
+                    begins = around[0] + shot.first
+                    cuts |= {begins} if shot.first and start <= begins <= end else set()
+                    idle = replace(
+                        shot, first=begins, matches=(), copies={}, idle=[range(len(shot))]
+                    )
+                    if rows := range(len(shot))[max(0, start - begins) : max(0, end - begins)]:
+                        pieces.append(idle.piece(rows.start, rows.stop))
+        shots: list[ShotFootage] = []
+        for piece in sorted(pieces, key=lambda x: x.first):
+            is_new, shot = piece.first in {first, *cuts}, replace(piece, first=piece.first - first)
+            shots.append(shot if is_new else shots.pop().followed_by(shot))
+        longer = replace(
+            footage.with_shots(shots),
+            frames=range(first, stop),
+            times=edges[first : stop + 1].tolist(),
+        )
+        reader = footage_reader(video.info, first, stop, self.models, longer)
+        return replace(self, reader=reader, first=first, stop=stop, length=stop - first)
 
     def pictures(self) -> Iterator[np.ndarray]:
         """Decode the frames at the size at which they are edited. A photograph has one frame."""

@@ -137,7 +137,7 @@ def following_marks(
         notes: a list to which warnings for the user are appended, one line each.
         during: the ``sound.during`` setting of the effect on the object.
         option: the name of the option that holds the marks, for messages.
-        part: the frames that are edited, if more were read. Shots outside them are skipped.
+        part: the frames from that of a mark without a time to the last edited one, if more were read. Other shots are skipped.
         is_rough: whether to track by colours and motion even if SAM is installed.
 
     Raises:
@@ -154,7 +154,7 @@ def following_marks(
             continue
         end = shot.first + len(shot)
         marked = [mark.prompt(row - shot.first) for row, mark in placed if shot.first <= row < end]
-        if has_subject and not any(prompt.adds for prompt in marked):
+        if has_subject and shot.copies and not any(prompt.adds for prompt in marked):
             found = subjects_of(shot, footage.mattes)
             marked = found and [*found, *marked]
         if marked:

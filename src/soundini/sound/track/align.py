@@ -84,11 +84,11 @@ class PlacedSound:
 
     @classmethod
     def playing(
-        cls, sound: Sound | None, config: SoundConfig, plays: Sequence[Span], until: float
+        cls, sound: Sound | None, config: SoundConfig, plays: Sequence[Span], span: Span
     ) -> PlacedSound:
-        """Place a whole recording at each of its :func:`~soundini.sound.track.timeline.plays_of`, up to video time ``until``."""
+        """Place a whole recording at each of its :func:`~soundini.sound.track.timeline.plays_of`, within a span of the video."""
         if sound is not None and len(plays) > 1:
-            sound = repeated(sound, plays, until, loop=config.loop)
+            sound = repeated(sound, plays, span, loop=config.loop)
             config = config.model_copy(update={"loop": False})
         return cls(sound, config, plays[0][0])
 
@@ -141,6 +141,11 @@ class AlignedSound:
         """The onsets in ``sound.times``, in seconds from the first frame, or None if onsets are detected."""
         given = parse_times(self.config.times)
         return None if given is None else np.array(given) - self.began
+
+    @property
+    def is_silent(self) -> bool:
+        """Whether there is a sound, of which nothing is heard along the frames."""
+        return bool(self.sound and self._along_frames(_normalised(self.sound)).peak < AUDIBLE_PEAK)
 
     @property
     def follows_beat(self) -> bool:

@@ -10,7 +10,8 @@ import numpy as np
 from soundini.config.parsing import parse_moment
 from soundini.config.pointing import AT_TIMES, parse_during, parse_times
 from soundini.config.sound import SoundConfig
-from soundini.media.sound import Sound, fit_sound
+from soundini.media.loudness import full_level
+from soundini.media.sound import Sound, Stretch, fit_sound
 
 FADE = 0.3
 """Length in seconds of the crossfade between passages, and of the fade-out at the end of a sound's time span."""
@@ -55,17 +56,23 @@ def plays_of(
     return [(offset + begin, end) for begin, end in parse_during(config.during)]
 
 
-def repeated(sound: Sound, plays: Sequence[Span], until: float, *, loop: bool) -> Sound:
-    """Mix one copy of a recording per span in ``plays``. The result runs from the first start to video time ``until`` at most."""
-    first = plays[0][0]
-    rate = sound.sample_rate
-    spans = [(a, min(b, until, math.inf if loop else a + sound.duration)) for a, b in plays]
-    count = max(1, round((max(end for _, end in spans) - first) * rate))
+def repeated(sound: Sound, plays: Sequence[Span], span: Span, *, loop: bool) -> Sound:
+    """Mix one copy of a recording per span in ``plays``, and return what lies within a span of the video.
+
+    The mix counts its seconds from the first start. It has the level of the longest copy, whichever part of it is returned.
+    """
+    first, rate = max(plays[0][0], span[0]), sound.sample_rate
+    spans = [(a, min(b, math.inf if loop else a + sound.duration)) for a, b in plays]
+    count = max(1, round((min(span[1], max(end for _, end in spans)) - first) * rate))
     samples = np.zeros((len(sound.samples), count + 1), np.float32)
     for begin, end in spans:
-        once = fit_sound(sound, max(0.0, end - begin), loop=loop).samples
-        samples[:, round((begin - first) * rate) :][:, : once.shape[1]] += once
-    return replace(sound, samples=samples, stretch=None)
+        since = max(begin, first)
+        if (seconds := min(end, span[1]) - since) > 0:
+            once = fit_sound(sound, seconds, offset_s=begin - since, loop=loop).samples
+            samples[:, round((since - first) * rate) :][:, : once.shape[1]] += once
+    longest = max(end - begin for begin, end in spans)
+    level = full_level(fit_sound(sound, min(longest, sound.duration)))
+    return replace(sound, samples=samples, stretch=Stretch(first - plays[0][0], level))
 
 
 def presence(

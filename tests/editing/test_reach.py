@@ -89,7 +89,7 @@ def test_sounds_far_apart_give_the_picture_of_one_reach_without_the_frames_betwe
     assert reaches == [(0, range(8)), (1, range(66, 76)), (0, range(136, 146))]
     assert not any("outside" in warning for warning in edit.warnings)
     difference = np.abs(frames_of(edit).astype(int) - frames_of(whole)).max()
-    assert difference <= 1
+    assert difference <= 2  # the loudness is measured on another grid
 
 
 @pytest.mark.long

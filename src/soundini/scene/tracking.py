@@ -87,7 +87,7 @@ def track_masks(
     mask: np.ndarray | None = None
     previous: np.ndarray | None = None
     with Reel() as buffered:
-        for number, frame in enumerate(map(_shrink_for_flow, frames), first):
+        for number, frame in enumerate(map(shrink_for_flow, frames), first):
             if number <= last:
                 buffered.append(frame)
             if number in keyframes:
@@ -103,7 +103,7 @@ def track_masks(
             previous = frame
 
 
-def _shrink_for_flow(frame: np.ndarray) -> np.ndarray:
+def shrink_for_flow(frame: np.ndarray) -> np.ndarray:
     size = [max(16, side) for side in size_within(frame.shape, FLOW_SIDE)[::-1]]
     return cv2.resize(frame, size, interpolation=cv2.INTER_AREA)
 

@@ -114,8 +114,9 @@ def _order(shape: int, x: np.ndarray, y: np.ndarray, aspect: float) -> np.ndarra
     return (*centred, np.arctan2(aspect * x, y), abs(x) + abs(y), *corners)[shape - _LINES]
 
 
-def _pixel_centres(height: int, width: int) -> tuple[np.ndarray, ...]:
-    return np.meshgrid(*((2 * np.arange(n, dtype=np.float32) + 1) / n - 1 for n in (width, height)))
+def _pixel_centres(height: int, width: int) -> tuple[np.ndarray, np.ndarray]:
+    x, y = ((2 * np.arange(n, dtype=np.float32) + 1) / n - 1 for n in (width, height))
+    return np.meshgrid(x, y)
 
 
 def _fit_edges(images: np.ndarray, starts: np.ndarray, lag: int, aspect: float) -> dict[int, Edge]:

@@ -8,13 +8,12 @@ import numpy as np
 
 from soundini.base.optical_flow import estimate_flow
 from soundini.base.pixels import flow_ends, read
-from soundini.base.resize import fit_within
 from soundini.media.layer import layer
 from soundini.rendering.compositing.stream import Frame, Stream
 from soundini.scene.footage import Footage
+from soundini.scene.tracking import shrink_for_flow
 from soundini.scene.wipes import Edge
 
-_FLOW_SIDE = 480
 _Lender = Callable[[np.ndarray, np.ndarray], np.ndarray]
 
 
@@ -82,9 +81,9 @@ def _lender(frame: Frame) -> _Lender:
 
     def lend(picture: np.ndarray, shows: np.ndarray) -> np.ndarray:
         nonlocal last, moved
-        here, there = (fit_within(x * shows[..., None], _FLOW_SIDE) for x in (picture, last))
-        flow = estimate_flow(here, there, "rough") * np.float32(len(picture) / len(here))
-        flow = cv2.resize(flow, picture.shape[1::-1])
+        here, there = (shrink_for_flow(x * shows[..., None]) for x in (picture, last))
+        flow = cv2.resize(estimate_flow(here, there, "rough"), picture.shape[1::-1])
+        flow *= np.divide(picture.shape, here.shape)[1::-1]
         last, moved = picture, flow + read(moved, *flow_ends(flow))
         rows, columns = flow_ends(moved)
         return cv2.remap(edit, columns, rows, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT)

@@ -25,7 +25,6 @@ from soundini.scene.mattes import Mattes, MatteSource, groups_of
 from soundini.scene.parser import Parser
 from soundini.scene.parts import FOREGROUND, total_share
 from soundini.scene.propagation import Carried, propagate
-from soundini.scene.shot import BY_FRAME
 from soundini.scene.tracking import FLOW_SIDE
 from soundini.web.small_frames import SmallFrames
 from soundini.web.views import VideoFacts
@@ -101,10 +100,8 @@ def cut_footage(
             )
             coded = (cv2.imencode(".jpg", rgb[..., ::-1], JPEG)[1] for rgb in small)
             copies = {VIEW_STEP * n: copy for n, copy in enumerate(coded)}
-        by_frame = {name: getattr(shot, name)[first:last] for name in BY_FRAME}
-        matches = shot.matches[first : last - 1]
         begins = shot.first + first - start
-        shots.append(replace(shot, first=begins, matches=matches, copies=copies, **by_frame))
+        shots.append(replace(shot.piece(first, last), first=begins, copies=copies))
     camera = CameraPath.of(shots, whole.camera.pixel_aspect)
     return replace(whole, frames=frames, times=whole.times[start : stop + 1], camera=camera)
 

@@ -89,6 +89,7 @@ class Pass:
         replaces_material: whether the sound is drawn because the requested tiled material cannot show it.
         sparse_mattes: computes the mattes as if the frames were consecutive, for a quick preview that skips frames.
         others: the further stems of the sound, see :mod:`soundini.sound.track.stems`.
+        number: which sound of its request it is, from 0.
         idle_seconds: how long the output lasts before and after the frames of the pass.
     """
 
@@ -108,6 +109,7 @@ class Pass:
     replaces_material: bool = False
     sparse_mattes: MatteSource | None = None
     others: tuple[Pass, ...] = ()
+    number: int = 0
     idle_seconds: tuple[float, float] = (0.0, 0.0)
 
     @property
@@ -335,7 +337,10 @@ class Pass:
 
     def seen(self, images: Iterable[np.ndarray], is_wanted: np.ndarray) -> Iterator[Seen]:
         """Analyse the source frames, and compute mattes for those where ``is_wanted`` is true."""
-        frame_infos = self.cues.frame_infos(is_wanted.tolist())
+        frame_infos = [
+            replace(each, edge=self.footage.edge_at(each.number))
+            for each in self.cues.frame_infos(is_wanted.tolist())
+        ]
         if self.sparse_mattes:
             frame_infos = [
                 replace(each, number=n) for n, each in enumerate(frame_infos, frame_infos[0].number)

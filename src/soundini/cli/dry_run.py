@@ -20,7 +20,7 @@ from soundini.config.presets import setting
 from soundini.config.recipe import Recipe
 from soundini.config.section import setting_names
 from soundini.editing.cost import estimate
-from soundini.editing.edit import FileEdit, by_reach
+from soundini.editing.edit import FileEdit
 from soundini.editing.models import ModelCache
 from soundini.editing.overview import Overview
 from soundini.editing.passes import Pass
@@ -71,7 +71,7 @@ def _print_from_full_video(request: EditRequest, *, is_rough: bool) -> None:
                 _print_stem(stem, with_windows=True)
         seconds, warnings = edit.reading_seconds + cost.seconds, [*edit.warnings]
         if is_rough or edit.unfollowed:  # the exact mattes are still to be made
-            edited = sum(int(each[0].footage.is_edited.sum()) for each in by_reach(edit.passes))
+            edited = sum(int(each[0].footage.is_edited.sum()) for each in edit.reaches)
             matte_seconds = edited * cost.matte_seconds
             seconds += matte_seconds
             warnings += [_ROUGH_MATTES] if is_rough and matte_seconds else []

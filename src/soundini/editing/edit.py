@@ -108,7 +108,7 @@ def run_passes(
         return map(FrameDone, range(index, until), frames, strict=False)
 
     index, is_unchanged = 0, True
-    for together in by_reach(passes):
+    for together in _by_reach(passes):
         start = bisect_left(numbers, together[0].cues.frames[0])
         yield from copied(start)
         index = start
@@ -136,8 +136,7 @@ def run_passes(
     )
 
 
-def by_reach(passes: Sequence[Pass]) -> list[list[Pass]]:
-    """Group the passes that edit the same frames."""
+def _by_reach(passes: Sequence[Pass]) -> list[list[Pass]]:
     return [[*together] for _, together in groupby(passes, lambda pass_: pass_.footage.frames)]
 
 
@@ -181,9 +180,14 @@ class FileEdit:
     concealed: set[Fraction] = field(default_factory=set)
 
     @property
+    def reaches(self) -> list[list[Pass]]:
+        """The passes, grouped by the frames that they edit."""
+        return _by_reach(self.passes)
+
+    @property
     def analysed(self) -> int:
         """The number of frames that the passes cover."""
-        return sum(len(together[0].cues) for together in by_reach(self.passes))
+        return sum(len(together[0].cues) for together in self.reaches)
 
     @property
     def sounds(self) -> list[tuple[Pass, EditRequest]]:
@@ -231,9 +235,7 @@ class FileEdit:
     @property
     def unfollowed(self) -> int:
         """The number of frames in which people or the ground still have to be tracked, counted once per object."""
-        pending = [
-            x for each in by_reach(self.passes) for x in pending_objects(each[0].footage.mattes)
-        ]
+        pending = [x for each in self.reaches for x in pending_objects(each[0].footage.mattes)]
         # Only the first object is looked up in the cache: checking the others would decode all their frames.
         return 0 if not pending or pending[0].is_stored else sum(each.frames for each in pending)
 

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from soundini.editing.edit import FileEdit, by_reach
+from soundini.editing.edit import FileEdit
 from soundini.editing.passes import Pass
 from soundini.editing.request.edit import NO_SOUND, SELF, EditRequest
 from soundini.editing.sounds import LENGTH_TOLERANCE_SECONDS, are_one_recording
@@ -64,7 +64,7 @@ def written_sound(edit: FileEdit) -> WrittenSound:
     is_replaced = in_place != 1 and (asked == "guide" or (asked == "mix" and in_place is not None))
     mode: AudioMode = "mix" if not is_replaced and (has_audio or asked == "mix") else "guide"
     guides, warnings, muted = {}, (), []
-    for passes in by_reach(edit.passes):
+    for passes in edit.reaches:
         own, added = _own_and_added(edit.request, passes, track)
         if not (own or added):
             continue

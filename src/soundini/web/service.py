@@ -260,11 +260,12 @@ class EditService(ResultService):
     def _outline_world(self, edit: ResolvedForm) -> np.ndarray:
         preparing = self._preparing_world(edit)
         world = self._worlds.get_or_make(_world_key(edit), partial(finish, preparing))
-        region, footage = world.passes[0].region, world.passes[0].footage
+        shown = max(world.passes, key=lambda each: edit.form.at in each.footage.frames)
+        region, footage = shown.region, shown.footage
         at = frames_in_scope(edit.form.model_copy(update={"scope": "frame"}), footage.frames).start
         row = at - footage.frames.start
         with hiding_paths(edit.labels):
-            (frame,) = world.cut([row], neighbours=False).sources()
+            (frame,) = world.cut([at - world.frames[0]], neighbours=False).sources()
             return next(world_masks(region, footage, [frame.rgb], row))
 
     def _follow(self, trace: Trace) -> Iterator[Following]:

@@ -1,10 +1,13 @@
 """The published detector, and the cast that it completes."""
 
+import re
+
 import numpy as np
 import pytest
 
 import media_factory as make
 from soundini.base.generators import finish
+from soundini.main import main
 from soundini.media.synthetic import demo_clip
 from soundini.media.video import Video
 from soundini.models.store import DETECTOR, OBJECTS, converted_file
@@ -12,6 +15,8 @@ from soundini.scene.footage import footage_reader
 from soundini.scene.objects.detections import detections_of
 from soundini.scene.objects.followed_cast import following_cast
 from soundini.scene.objects.following import READ_SIDE, ObjectNetwork, load_network
+from soundini.scene.objects.joining import Missing
+from soundini.scene.objects.prompts import Prompt
 
 FETCHED = {name: converted_file(name) for name in (OBJECTS, DETECTOR)}
 """Every test has an empty home instead of this machine's."""
@@ -51,3 +56,15 @@ def test_a_subject_that_the_choice_has_missed_is_found_and_stored(reader, monkey
         0: ["person"],
         2: ["person"],
     }
+
+
+def test_a_figure_that_is_left_out_is_named_until_it_is_kept(reader, monkeypatch, tmp_path, capsys):
+    casting = "soundini.scene.objects.followed_cast"
+    monkeypatch.setattr(f"{casting}.choose_cast", lambda *_, **__: [])
+    left_out = Missing([Prompt(2, 0.5, 0.5)], joins=False)
+    monkeypatch.setattr(f"{casting}.find_missing", lambda *_: [left_out])
+    command = ["mask", "preview", str(reader.video), "--whole-frame", "-o", str(tmp_path / "m.png")]
+    assert main(command) == 0
+    (keep,) = re.findall(r"left out of the world; .* (--keep \S+)", capsys.readouterr().err)
+    assert main([*command, *keep.split()]) == 0
+    assert "left out" not in capsys.readouterr().err

@@ -131,6 +131,7 @@ class _Casting:
             elif not missing.holder:
                 at = missing.prompts[0]
                 self.left_out.append(Prompt(at.frame, at.x + at.width / 2, at.y + at.height / 2))
+        self.left_out = [point for point in self.left_out if not self._covers(point)]
         for member in self.members[:_OCCLUDED_MEMBERS]:
             for prompts in find_occluders(frames, member, self.members):
                 yield from self._joining(Missing(prompts), detections)
@@ -148,6 +149,11 @@ class _Casting:
             holder.detected.append(followed)
         else:
             self.members.append(Member(self._footage, self._shot, [followed], prompts[0].frame))
+
+    def _covers(self, point: Prompt) -> bool:
+        """Return whether a member lies at a point. A figure that is passed over in one frame may join from another."""
+        found = (member.logits(point.frame) for member in self.members)
+        return any(crop(logits, point.box(logits.shape)).max() > 0 for logits in found)
 
     def _pair(self, frame: int) -> list[np.ndarray]:
         return [*map(self._shot.stage(frame).inside, self.frames.pair(frame))]

@@ -6,7 +6,7 @@ crowd, a poster and a parked car stay with the old scenery.
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from functools import cached_property
+from functools import cache, cached_property
 
 import cv2
 import numpy as np
@@ -83,12 +83,13 @@ def find_missing(
     def rank(found: Detection) -> tuple[bool, bool, float]:
         return found.is_living, found.is_whole, found.score**8 * found.area**0.5
 
+    @cache
+    def is_living(lead: Member) -> bool:
+        return any(check.shows_living(lead) for check in checks.values())
+
     for found in sorted((x for each in detections.values() for x in each), key=rank, reverse=True):
-        is_about_things = not members or not any(
-            x.shows_living(members[0]) for x in checks.values()
-        )
-        check = checks[found.prompt.frame]
-        judge = check.held if found.is_portable and not is_about_things else check.figure
+        check, may_be_held = checks[found.prompt.frame], members and is_living(members[0])
+        judge = check.held if found.is_portable and may_be_held else check.figure
         if missing := judge(found):
             yield missing
     if not members:
@@ -153,10 +154,8 @@ class _Check:
         if not self._members:
             mask = self._missing_mask(found) if found.area > _MIN_LONE_AREA else None
             return None if mask is None else Missing([found.prompt], found)
-        box, lead = (
-            found.prompt.box(self._shape),
-            self._members[0].box_near(self._frame, self._shape),
-        )
+        box = found.prompt.box(self._shape)
+        lead = self._members[0].box_near(self._frame, self._shape)
         size = (box.width * box.height / (lead.width * lead.height)) ** 0.5
         distance = max(0, lead.bottom - box.bottom) / max(lead.width, lead.height)
         if self._is_crowd:
@@ -236,12 +235,12 @@ class _Check:
         mask = mask & ~dilate(np.any([mask & False, *self._cast_masks()], 0), _RIM_PIXELS)
         return bool(self._is_moving[mask].sum() > _MIN_MOVING_SHARE * mask.sum())
 
-    @cached_property
-    def _parts(self) -> np.ndarray:
-        return self._frames.mattes.parts(self._frames.pair(self._frame)[0])
+    def _share(self, *parts: str) -> np.ndarray:
+        parsed = self._frames.mattes.parts(self._frames.pair(self._frame)[0])
+        return share_of(parts, parsed, self._shape)
 
     def _is_parsed(self, mask: np.ndarray) -> bool:
-        return bool(share_of(FOREGROUND, self._parts, self._shape)[mask].mean() > _MIN_PARSED_SHARE)
+        return bool(self._share(*FOREGROUND)[mask].mean() > _MIN_PARSED_SHARE)
 
     def _is_spectator(self, box: Box) -> bool:
         """Return whether somebody stays in one place until the next check. While the lead is lost, it may be the lead."""
@@ -256,15 +255,13 @@ class _Check:
 
     def _stands(self, box: Box) -> bool:
         """Return whether a figure ends on the ground or at the frame's bottom, unlike one on a poster."""
-        ground = share_of((*GROUND, "plants"), self._parts, self._shape)
-        below = ground[box.bottom : box.bottom + 6, box.x : box.right]
+        below = self._share(*GROUND, "plants")[box.bottom : box.bottom + 6, box.x : box.right]
         return len(below) < 4 or bool(below.mean() > 0.3)
 
     def _sharpness(self, mask: np.ndarray) -> float:
         """Return the ratio of the finest detail to the coarser detail in a mask and along its outline."""
-        grey = cv2.cvtColor(self._frames.pair(self._frame)[0], cv2.COLOR_RGB2GRAY).astype(
-            np.float32
-        )
+        image, _ = self._frames.pair(self._frame)
+        grey = cv2.cvtColor(image, cv2.COLOR_RGB2GRAY).astype(np.float32)
         fine, soft = (np.abs(cv2.Laplacian(blur(grey, x), -1)) for x in (0.7, 2.5))
         weights = shrink(dilate(mask, 1).astype(np.float32), grey.shape[::-1])
         return float((weights * fine).sum() / ((weights * soft).sum() + 1e-6))

@@ -65,6 +65,6 @@ def test_a_figure_that_is_left_out_is_named_until_it_is_kept(reader, monkeypatch
     monkeypatch.setattr(f"{casting}.find_missing", lambda *_: [left_out])
     command = ["mask", "preview", str(reader.video), "--whole-frame", "-o", str(tmp_path / "m.png")]
     assert main(command) == 0
-    (keep,) = re.findall(r"left out of the world; .* (--keep \S+)", capsys.readouterr().err)
+    (keep,) = re.findall(r"left out of the world; .* (--keep \S+)", capsys.readouterr().out)
     assert main([*command, *keep.split()]) == 0
-    assert "left out" not in capsys.readouterr().err
+    assert "left out" not in capsys.readouterr().out

@@ -165,9 +165,8 @@ def test_the_card_offers_a_world_and_shows_what_stays_before_it_is_made(visit, s
     visitor.click("Whole frame", ".plan")
     visitor.page.get_by_text("as a world around the subject").first.wait_for(timeout=LONG)
     visitor.page.locator(".warnings", has_text="rough outlines").wait_for(timeout=LONG)
-    visitor.until_painted(BALL)  # the scene parser takes it for no figure
-    click(visitor, BALL, "stays as it is")
-    visitor.until_painted(BALL, 0)
+    visitor.until_painted(SKY)
+    visitor.until_painted(BALL, 0)  # the scene parser takes it for a figure
     assert visitor.painted(SKY, GROUND) == [255, 255]
     visitor.page.get_by_text("the bright part will change").wait_for()
     assert visitor.jobs() == []

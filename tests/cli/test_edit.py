@@ -207,7 +207,7 @@ def test_sound_of_the_video_itself(planned, video):
     ],
 )
 def test_part(planned, part, kept):
-    assert planned(*RAIN, *part).frames == kept
+    assert [*planned(*RAIN, *part).frames] == kept
 
 
 def test_the_output_has_the_frames_of_its_part(draw, video, out):

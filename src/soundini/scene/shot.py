@@ -268,7 +268,7 @@ def analyse_shots(
     """
     shots: list[ShotFootage] = []
     dissolved = np.array([transitions.get(n, [0] * 4) for n in range(len(matches))], np.float32)
-    is_mixed = dissolved.any(1)
+    is_mixed = np.count_nonzero(dissolved, axis=1) > 0
     for first, stop in spans:
         kept = [n for n in range(first, stop) if n in copies]
         kept = [n for n in kept if not (is_hidden[n] or is_mixed[n] or overlays[n].any())] or kept

@@ -197,6 +197,22 @@ def test_only_who_walks_joins_from_a_crowd(speed, role):
     assert checked(film, film.member(film.things[0])) == [(person, role)]
 
 
+def test_a_figure_that_has_lost_its_head_is_sought_again():
+    film = Film(DANCER)
+    lead = film.member(DANCER)
+    whole = lead.objects[0].logits
+    lead.objects[0].logits = lambda n: logits_of(
+        (whole(n) > 0) & (np.arange(SIZE[0])[:, None] > 76)
+    )
+    assert checked(film, lead) == [(DANCER, "joins")]
+
+
+def test_nobody_joins_from_a_crowd_who_moves_only_with_the_floor_around_them():
+    sitter, floor = Thing("person", 20, 45, 44, 120, speed=6), Thing("", 0, 25, 84, 155, speed=6)
+    film = Film(replace(DANCER, left=170), sitter, floor, *CROWD[4:], *CROWD[4:])
+    assert sitter not in dict(checked(film, film.member(film.things[0])))
+
+
 def test_a_newcomer_is_marked_where_the_frame_shows_all_of_them():
     film = Film(DANCER, ENTERING)
     first = next(find_missing(film, film.detections(), [film.member(DANCER)]))

@@ -14,7 +14,7 @@ import numpy as np
 from soundini.base.boxes import Box, bounds
 from soundini.base.pixels import blur
 from soundini.base.resize import fit_within, shrink
-from soundini.scene.figures import distance_to_edge
+from soundini.scene.figures import distance_to_edge, pieces
 from soundini.scene.ground import GROUND
 from soundini.scene.objects.cast import MOVING_SPEED, WORK_SIDE, dilate, own_motion
 from soundini.scene.objects.detections import Detection, Detections, box_overlap
@@ -46,9 +46,11 @@ _MIN_PARSED_SHARE = 0.3
 """Minimum fraction of a living figure that the scene parser must see too. It is not fooled by graffiti."""
 _MIN_MOVING_SHARE = 0.25
 _RIM_PIXELS = 4
-_SAME_BOX_IOU = 0.75
+_SAME_BOX_IOU = 0.8
 _MIN_MISSING_SHARE = 0.4
-"""An object is missing if this fraction of it lies outside the cast."""
+"""A thing is missing if this fraction of it lies outside the cast."""
+_MIN_MISSING_LIMB_SHARE = 0.12
+"""The same for a figure, which must not lose its head."""
 _MATCHING_IOU = 0.45
 """Minimum IoU of the box of a followed object and that of its detection."""
 _MAX_AREA_RATIO = 4
@@ -163,7 +165,7 @@ class _Check:
         else:
             is_near = size > min(_PEER_SIZE, _MIN_SIZE + _SIZE_PER_DISTANCE * distance)
         must_move = self._is_crowd or found.kind == "vehicle"
-        if not is_near or (must_move and crop(self._is_moving, box).mean() < _MIN_MOVING_SHARE / 2):
+        if not is_near or (must_move and crop(self._motion[1], box).mean() < _MIN_MOVING_SHARE / 2):
             return None
         if (mask := self._missing_mask(found)) is None:
             return None
@@ -207,7 +209,8 @@ class _Check:
             return None
         mask = mask_of(self._frames.segment([found.prompt]), self._shape)
         taken = dilate(np.any([mask & False, *masks], 0), 1)
-        is_missing = (mask & ~taken).sum() > _MIN_MISSING_SHARE * mask.sum()
+        least = (_MIN_MISSING_LIMB_SHARE if found.is_living else _MIN_MISSING_SHARE) * mask.sum()
+        is_missing = pieces(mask & ~taken, pixels=round(least))
         if not is_missing or box_overlap(box, box_of(mask)) < _MATCHING_IOU:
             return None
         return mask if not found.is_living or self._is_parsed(mask) else None
@@ -221,19 +224,25 @@ class _Check:
         return None
 
     @cached_property
-    def _is_moving(self) -> np.ndarray:
-        """Where the image moves against its background, to which a crowd belongs."""
+    def _motion(self) -> tuple[np.ndarray, np.ndarray]:
+        """The speed of each pixel against the background, to which a crowd belongs, and where it clearly moves."""
         is_background = np.ones(self._shape, bool)
         for each in () if self._is_crowd else self._found:
             crop(is_background, each.prompt.box(self._shape))[:] = False
         here, there = (fit_within(each, WORK_SIDE) for each in self._frames.pair(self._frame))
         speeds, is_displaced = own_motion(here, there, is_background)
-        return (speeds > MOVING_SPEED) & is_displaced
+        return speeds, (speeds > MOVING_SPEED) & is_displaced
 
     def _moves(self, mask: np.ndarray) -> bool:
-        """Return whether an object moves, apart from the rim beside the cast. A still one seems to move as it is covered."""
-        mask = mask & ~dilate(np.any([mask & False, *self._cast_masks()], 0), _RIM_PIXELS)
-        return bool(self._is_moving[mask].sum() > _MIN_MOVING_SHARE * mask.sum())
+        """Return whether an object moves faster than what is around it. Near things move together when the camera walks."""
+        speeds, is_moving = self._motion
+        # A still thing seems to move where the cast is about to cover it.
+        is_free = ~dilate(np.any([mask & False, *self._cast_masks()], 0), _RIM_PIXELS)
+        ring = dilate(mask, 3 * _RIM_PIXELS) & ~dilate(mask, _RIM_PIXELS) & is_free
+        mask = mask & is_free
+        if is_moving[mask].sum() <= _MIN_MOVING_SHARE * mask.sum():
+            return False
+        return bool(2 * (2 * speeds[ring] < np.median(speeds[mask])).sum() >= ring.sum())
 
     def _share(self, *parts: str) -> np.ndarray:
         parsed = self._frames.mattes.parts(self._frames.pair(self._frame)[0])

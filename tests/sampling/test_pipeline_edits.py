@@ -1663,7 +1663,7 @@ def test_no_foam_hangs_in_the_air(on_lawn, prepare, monkeypatch, rows, foot):
     """A soft outline in a jump stirs no water, and neither does a kept piece in the sky."""
 
     def sea(*figures):
-        monkeypatch.setattr("soundini.editing.passes.parsed_cast", lambda _: figures)
+        monkeypatch.setattr("soundini.rendering.placement.region.parsed_cast", lambda _: figures)
         with prepare([view()], "sea", WHOLE) as edit:
             return frames_in(edit.run(sources(edit)))[0]
 

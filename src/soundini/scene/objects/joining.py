@@ -45,6 +45,7 @@ _MAX_LANDSCAPE_SHARE = 0.15
 _MIN_PARSED_SHARE = 0.3
 """Minimum fraction of a living figure that the scene parser must see too. It is not fooled by graffiti."""
 _MIN_MOVING_SHARE = 0.25
+_MIN_MOVING_SHARE_IN_CROWD = 0.4
 _RIM_PIXELS = 4
 _SAME_BOX_IOU = 0.8
 _MIN_MISSING_SHARE = 0.4
@@ -240,7 +241,8 @@ class _Check:
         is_free = ~dilate(np.any([mask & False, *self._cast_masks()], 0), _RIM_PIXELS)
         ring = dilate(mask, 3 * _RIM_PIXELS) & ~dilate(mask, _RIM_PIXELS) & is_free
         mask = mask & is_free
-        if is_moving[mask].sum() <= _MIN_MOVING_SHARE * mask.sum():
+        least = _MIN_MOVING_SHARE_IN_CROWD if self._is_crowd else _MIN_MOVING_SHARE
+        if is_moving[mask].sum() <= least * mask.sum():
             return False
         return bool(2 * (2 * speeds[ring] < np.median(speeds[mask])).sum() >= ring.sum())
 

@@ -123,7 +123,7 @@ class Reach:
 
 
 def joined(reaches: Sequence[Reach]) -> Reach:
-    """Return one reach from the first of some reaches to the end of all."""
+    """Merge reaches, which are in order, into one that also covers the gaps between them."""
     frames = range(reaches[0].frames.start, max(x.frames.stop for x in reaches))
     return replace(
         reaches[0], frames=frames, sounds=frozenset().union(*(x.sounds for x in reaches))

@@ -41,7 +41,7 @@ _MIN_INSIDE_SHARE = 0.6
 _MIN_LEAD_QUALITY = 0.55
 _MIN_QUALITY = 0.78
 """Minimum quality, as predicted by SAM, of any mask but the lead's."""
-_TOUCH_DISTANCE = 0.04
+TOUCH_DISTANCE = 0.04
 """Maximum gap between touching objects, as a fraction of the figure's longer side."""
 
 # Speeds are relative to the background, in longer sides of the frame.
@@ -104,12 +104,12 @@ class _Segment:
 
     @cached_property
     def around(self) -> np.ndarray:
-        return dilate(self.mask, round(_TOUCH_DISTANCE * max(self.box.width, self.box.height)))
+        return dilate(self.mask, round(TOUCH_DISTANCE * max(self.box.width, self.box.height)))
 
     @cached_property
     def with_rim(self) -> np.ndarray:
         """The mask, dilated to cover the parser's wider outline."""
-        return dilate(self.mask, round(_TOUCH_DISTANCE / 3 * max(self.box.width, self.box.height)))
+        return dilate(self.mask, round(TOUCH_DISTANCE / 3 * max(self.box.width, self.box.height)))
 
     def touches(self, other: _Segment) -> bool:
         return bool(self.around[other.mask].any())
@@ -318,10 +318,7 @@ class View:
         return stretch(found.logits, self._shape) > 0
 
     def _moves_alone(self, segment: _Segment) -> bool:
-        """Return whether a segment moves faster than its surroundings. In a travelling shot, a house moves with its street."""
-        ring = dilate(segment.mask, 12) & ~dilate(segment.mask, 4)
-        around = self._speeds[ring & (self.share(*FOREGROUND) < 0.5)]
-        is_faster = 2 * (2 * around < np.median(self._speeds[segment.mask])).sum() >= len(around)
+        is_faster = outpaces(self._speeds, segment.mask, self.share(*FOREGROUND) < 0.5)
         return bool(is_faster and self._is_displaced[segment.mask].mean() > _MIN_MOVED_SHARE)
 
     def _stands_out(self, segment: _Segment, figures: np.ndarray) -> bool:
@@ -383,6 +380,12 @@ def own_motion(
     )
     speeds = np.linalg.norm(ends - resting, axis=2) / max(here.shape)
     return speeds, cv2.blur(stayed - 2 * moved, (3, 3)) > _NOISE_LEVELS
+
+
+def outpaces(speeds: np.ndarray, mask: np.ndarray, is_background: np.ndarray) -> bool:
+    """Return whether an object moves faster than its surroundings. In a travelling shot, a house moves with its street."""
+    around = speeds[dilate(mask, 12) & ~dilate(mask, 4) & is_background]
+    return bool(2 * (2 * around < np.median(speeds[mask])).sum() >= len(around))
 
 
 def _are_crowd(figures: list[_Segment], is_figure: np.ndarray, *, is_tabletop: bool) -> bool:

@@ -140,7 +140,7 @@ def _touches(thing: Prompt, person: Prompt) -> bool:
 
 
 def box_overlap(first: Box, second: Box) -> float:
-    """Return the IoU of two boxes."""
+    """Return the area that two boxes share, divided by the area that they cover together."""
     around = first.union(second)
     width, height = (
         first.width + second.width - around.width,

@@ -256,9 +256,14 @@ def follow(
             follower = (
                 _GroundFollower(reel, prompts, GroundSeeker(network.sam, ground), folder, parse)
                 if ground is not None and network
-                else _Follower(reel, prompts, seeker_of(network, parse, is_quick=is_quick), folder)
+                else _Follower(
+                    reel,
+                    prompts,
+                    seeker_of(network, parse, is_quick=is_quick),
+                    folder,
+                    ends_when_lost,
+                )
             )
-            follower.ends_when_lost = ends_when_lost
             yield from follower.run(images(), start, needed or range(count), is_far=is_far)
         store.trim(keep=folder)
     yield count
@@ -318,12 +323,13 @@ class _Follower:
         prompts: Sequence[Prompt],
         seeker: NetworkSeeker | ColourSeeker | GroundSeeker,
         folder: Path,
+        ends_when_lost: bool = False,
     ) -> None:
         self._reel = reel
         self._image = lru_cache(_CALM_LEAP_FRAMES + 1)(reel.__getitem__)
         self._seeker = seeker
         self._folder = folder
-        self.ends_when_lost = False
+        self._ends_when_lost = ends_when_lost
         self._prompts = {p.frame: [q for q in prompts if q.frame == p.frame] for p in prompts}
         self._steps: dict[tuple[int, int], FlowStep] = {}
         """The flow between the frames of the present leap."""
@@ -358,7 +364,7 @@ class _Follower:
                 yield done + abs(progress.frame - start)
                 ahead = progress.frame + _STRIDE_FRAMES * (1 if end > start else -1)
                 is_free = not any(abs(n - ahead) < _STRIDE_FRAMES for n in self._prompts)
-                if self.ends_when_lost and progress.logits.max() <= 0:
+                if self._ends_when_lost and progress.logits.max() <= 0:
                     progress.frame += 1 if end > start else -1
                     _write_logits(self._folder, progress.frame, progress.logits)
                     continue
@@ -397,7 +403,7 @@ class _Follower:
         else:
             last = self._seeker.find(image, carried, progress.memories, prompts)
         rival = nowhere(carried.shape)
-        if self.ends_when_lost and displacement(carried, last.logits) > _MAX_LEAP_DISTANCE:
+        if self._ends_when_lost and displacement(carried, last.logits) > _MAX_LEAP_DISTANCE:
             last = Sighting(rival)
         if not prompts:
             last, rival = self._split_rival(last, carried, frames, progress.logits, progress.rival)

@@ -16,7 +16,14 @@ from soundini.base.pixels import blur
 from soundini.base.resize import fit_within, shrink
 from soundini.scene.figures import distance_to_edge, pieces
 from soundini.scene.ground import GROUND
-from soundini.scene.objects.cast import MOVING_SPEED, WORK_SIDE, dilate, own_motion
+from soundini.scene.objects.cast import (
+    MOVING_SPEED,
+    TOUCH_DISTANCE,
+    WORK_SIDE,
+    dilate,
+    outpaces,
+    own_motion,
+)
 from soundini.scene.objects.detections import Detection, Detections, box_overlap
 from soundini.scene.objects.followed import subjects_of
 from soundini.scene.objects.logits import crop, mask_of
@@ -55,13 +62,11 @@ _MIN_MISSING_LIMB_SHARE = 0.12
 _MATCHING_IOU = 0.45
 """Minimum IoU of the box of a followed object and that of its detection."""
 _MAX_AREA_RATIO = 4
-_TOUCH_DISTANCE = 0.04
-"""Maximum gap between a member and its thing, relative to the member's longer side."""
 
 
 @dataclass(frozen=True)
 class Missing:
-    """A figure or a thing that the cast lacks.
+    """A figure or a thing that the check wants to add to the cast.
 
     Args:
         found: its detection, if it has one.
@@ -220,7 +225,7 @@ class _Check:
         for member in self._members:
             figure = self._mask_of(member.objects[0].logits)
             box = box_of(figure)
-            if dilate(figure, round(_TOUCH_DISTANCE * max(box.width, box.height)))[mask].any():
+            if dilate(figure, round(TOUCH_DISTANCE * max(box.width, box.height)))[mask].any():
                 return member
         return None
 
@@ -239,12 +244,10 @@ class _Check:
         speeds, is_moving = self._motion
         # A still thing seems to move where the cast is about to cover it.
         is_free = ~dilate(np.any([mask & False, *self._cast_masks()], 0), _RIM_PIXELS)
-        ring = dilate(mask, 3 * _RIM_PIXELS) & ~dilate(mask, _RIM_PIXELS) & is_free
         mask = mask & is_free
         least = _MIN_MOVING_SHARE_IN_CROWD if self._is_crowd else _MIN_MOVING_SHARE
-        if is_moving[mask].sum() <= least * mask.sum():
-            return False
-        return bool(2 * (2 * speeds[ring] < np.median(speeds[mask])).sum() >= ring.sum())
+        is_displaced = bool(is_moving[mask].sum() > least * mask.sum())
+        return is_displaced and outpaces(speeds, mask, is_free)
 
     def _share(self, *parts: str) -> np.ndarray:
         parsed = self._frames.mattes.parts(self._frames.pair(self._frame)[0])

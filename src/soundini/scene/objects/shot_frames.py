@@ -19,7 +19,7 @@ _CACHED_PAIRS = 12
 
 
 class ShotFrames:
-    """One shot. Images and prompts include any letterbox bars."""
+    """Decodes the frames of one shot on demand, and runs SAM on them. Images and prompts include any letterbox bars."""
 
     def __init__(self, reader: FootageReader, shot: ShotFootage, network: ObjectNetwork) -> None:
         self._reader, self.shot, self.network = reader, shot, network
